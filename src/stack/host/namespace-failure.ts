@@ -30,7 +30,10 @@ const FOR_EXEC = `--device ${TUN_PATH} --security-opt seccomp=unconfined --secur
 /** The options of `docker run` for each use. A lab also has to write the settings of its namespaces in /proc/sys. */
 const CONTAINER_OPTIONS = { exec: FOR_EXEC, lab: `${FOR_EXEC} --security-opt systempaths=unconfined` }
 type NamespaceUse = keyof typeof CONTAINER_OPTIONS
-type Cause = readonly [cause: string, remedy: string]
+type Cause = readonly [cause: string, remedy: string, kind?: typeof StackError]
+
+/** The system refuses the namespaces themselves, rather than a device or a mount in them. */
+export class NamespacesBarred extends StackError {}
 
 const REFUSALS = [ERRNO.EPERM, ERRNO.EACCES, ERRNO.ENOSPC, ERRNO.EINVAL, ERRNO.ENOSYS, ERRNO.EROFS]
 
@@ -94,6 +97,7 @@ function causeOf({ step, errno }: NamespaceFailure, use: NamespaceUse): Cause | 
     return [
       'a limit on namespaces is reached',
       'raise the sysctl user.max_user_namespaces, user.max_net_namespaces or user.max_mnt_namespaces',
+      NamespacesBarred,
     ]
   // A container shows its host's AppArmor setting, so the filter comes first.
   const isFiltered = /^Seccomp:\s*2/m.test(readText('/proc/self/status'))
@@ -101,14 +105,15 @@ function causeOf({ step, errno }: NamespaceFailure, use: NamespaceUse): Cause | 
     return [
       'a seccomp filter forbids namespaces',
       `${container}; in a systemd unit, remove RestrictNamespaces`,
+      NamespacesBarred,
     ]
-  if (bar !== '') return [`user namespaces are barred by ${bar}`, userNamespaceRemedy(bar, use)]
+  if (bar !== '')
+    return [`user namespaces are barred by ${bar}`, userNamespaceRemedy(bar, use), NamespacesBarred]
   if (step === 'tun' || step === 'link')
     return ['devices need CAP_NET_ADMIN', 'start a container with --cap-add NET_ADMIN']
-  return [
-    `the system forbids ${step === 'mount' ? 'mounts' : 'user namespaces'}`,
-    `run outside of a chroot, or ${container}`,
-  ]
+  const remedy = `run outside of a chroot, or ${container}`
+  if (step === 'mount') return ['the system forbids mounts', remedy]
+  return ['the system forbids user namespaces', remedy, NamespacesBarred]
 }
 
 /** @param doing - completes "cannot ..." @returns `ERR_PERMISSION` with a remedy, if a privilege is missing */
@@ -119,9 +124,8 @@ export function explainNamespaceFailure(
 ): StackError {
   const cause = causeOf(failure, use)
   if (cause === null) return hostError(doing, failure.errno)
-  return new StackError('ERR_PERMISSION', `cannot ${doing}: ${cause[0]} (${errnoName(failure.errno)})`, {
-    hint: cause[1],
-  })
+  const [reason, hint, Kind = StackError] = cause
+  return new Kind('ERR_PERMISSION', `cannot ${doing}: ${reason} (${errnoName(failure.errno)})`, { hint })
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if /proc is that of another PID namespace */

@@ -339,15 +339,16 @@ export const POLL_READABLE = 1
 export const POLL_WRITABLE = 2
 export const POLL_DISCONNECT = 4
 
-const BUILD_COMMAND = 'scripts/build-shim'
+/** The hint for a system on which compiling the shim would help. */
+export const buildHint = (root: string = PACKAGE_ROOT): string =>
+  `build it with: ${root}scripts/build-shim (needs a C compiler)`
 
 /** The hint that messages give when the shim is missing. */
 export function shimHint(root: string = PACKAGE_ROOT): string {
   const runtime = otherRuntime(process.versions)
   if (runtime !== null) return `${runtime} cannot load the native addon: ${USE_NODE}`
   if (process.platform !== 'linux') return linuxHint()
-  if (IS_BUNDLED) return BUNDLE_HINT
-  return `build it with: ${root}${BUILD_COMMAND} (needs a C compiler)`
+  return IS_BUNDLED ? BUNDLE_HINT : buildHint(root)
 }
 
 /**

@@ -6,7 +6,7 @@ import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { openGuest } from '../../../stack/host/guest/guest.ts'
-import { tunCause } from '../../../stack/host/namespace-failure.ts'
+import { NamespacesBarred, tunCause } from '../../../stack/host/namespace-failure.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
 import {
   explainTunNode,
@@ -16,7 +16,7 @@ import {
   TUN_PATH,
   type TunNodeState,
 } from '../../../stack/host/privilege.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
+import { buildHint, loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -53,7 +53,8 @@ export const doctor: CommandRun = async invocation => {
           remedy: '',
           lacksPrivilege: true,
         }
-  const exec = await execCheck()
+  const refusal = await tryExec()
+  const exec = execCheck(refusal)
   // A signal that came during the trials is handled in the next turn of the event loop.
   await nextTurn()
   invocation.signal.throwIfAborted()
@@ -64,7 +65,7 @@ export const doctor: CommandRun = async invocation => {
     compilerCheck(privileges, shim.state === 'ok'),
     tunNodeCheck(privileges),
     capabilityCheck(privileges, probe),
-    userNamespaceCheck(privileges, exec),
+    userNamespaceCheck(privileges, refusal instanceof NamespacesBarred),
     labCheck(probe),
     deviceCheck(probe),
     offloadCheck(probe),
@@ -162,8 +163,7 @@ function shimCheck({ compiler }: Privileges): DoctorCheck {
     const detail = error.message.split(';')[0]!
     if (error.code === 'ERR_PERMISSION') return { name, state: 'privilege', detail, remedy: error.hint ?? '' }
     const { hint = '' } = error
-    const remedy =
-      compiler === null && hint.includes('C compiler') ? `install a C compiler, then ${hint}` : hint
+    const remedy = compiler === null && hint === buildHint() ? `install a C compiler, then ${hint}` : hint
     return { name, state: 'missing', detail, remedy }
   }
 }
@@ -206,13 +206,13 @@ export function capabilityCheck(
 /** The settings may forbid user namespaces while a profile allows them to this program, so only the attempt counts. */
 function userNamespaceCheck(
   { userNamespacesBarredBy: bar, inUserNamespace, capabilities }: Privileges,
-  exec: DoctorCheck,
+  isBarred: boolean,
 ): DoctorCheck {
   const name = 'user namespaces'
   const blocked = bar === '' ? 'blocked' : `blocked by ${bar}`
   if (process.platform !== 'linux')
     return { name, state: 'optional', detail: 'only Linux has them', remedy: '' }
-  if (exec.detail.includes('namespaces'))
+  if (isBarred)
     return { name, state: 'optional', detail: blocked, remedy: 'see the lines "lab" and "exec" below' }
   if (inUserNamespace) return ok(name, 'this process runs in a user namespace')
   if (bar === '') return ok(name, 'allowed')
@@ -232,17 +232,21 @@ function labCheck(probe: ProbeResult): DoctorCheck {
 }
 
 /** Makes the namespaces and the device as `putnext exec` does. */
-async function execCheck(): Promise<DoctorCheck> {
+async function tryExec(): Promise<StackError | null> {
   try {
     const guest = openGuest()
     closeSync(guest.descriptor)
     await guest.close()
-    return ok('exec', '"putnext exec" can give a program a private network')
+    return null
   } catch (error) {
-    const { message, hint = '' } = error as StackError
-    return { name: 'exec', state: 'optional', detail: message, remedy: hint }
+    return error as StackError
   }
 }
+
+const execCheck = (refusal: StackError | null): DoctorCheck =>
+  refusal === null
+    ? ok('exec', '"putnext exec" can give a program a private network')
+    : { name: 'exec', state: 'optional', detail: refusal.message, remedy: refusal.hint ?? '' }
 
 export function deviceCheck(probe: ProbeResult): DoctorCheck {
   if (probe.kind === 'opened')
