@@ -26,13 +26,13 @@ async function rebuild(compiler: string): Promise<{ stderr: string; isKept: bool
   await utimes(old, 0, 0)
   const env = { PATH: root, CC: compiler }
   const { status, stderr } = spawnSync(join(root, 'scripts/build-peers'), { env, encoding: 'utf8' })
-  expect(status).toBe(1)
-  return { stderr, isKept: existsSync(old) }
+  return { status, stderr, isKept: existsSync(old) }
 }
 
 describe.skipIf(reason !== '')(titled('a peer whose source is newer', reason), () => {
   it('is removed if it does not compile', async () => {
     expect(await rebuild('false')).toEqual({
+      status: 3,
       stderr: 'build-peers: udp-load does not compile\n',
       isKept: false,
     })
@@ -40,6 +40,6 @@ describe.skipIf(reason !== '')(titled('a peer whose source is newer', reason), (
 
   it('stays where there is no compiler', async () => {
     const stderr = expect.stringMatching(/^build-peers: no C compiler found.*\n$/)
-    expect(await rebuild('')).toEqual({ stderr, isKept: true })
+    expect(await rebuild('')).toEqual({ status: 1, stderr, isKept: true })
   })
 })

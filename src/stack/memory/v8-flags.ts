@@ -11,7 +11,7 @@ export function changeV8Flag(name: string, value: number): void {
   if (!fixed.has(name) && !isUsers(name)) setFlagsFromString(`--${name}=${value}`)
 }
 
-type Collector = (options: { readonly type: 'minor' | 'major' }) => void
+type Collector = (options?: { readonly type: 'minor' | 'major' }) => void
 
 /** V8's `gc`, from a context of its own, so that no program gets a new global. @returns undefined if V8 has none */
 export function findCollector(): Collector | undefined {

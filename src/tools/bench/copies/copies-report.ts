@@ -304,7 +304,7 @@ function cautionsOf(
         ]
       : []),
     ...missing
-      .filter(({ reason }) => reason.startsWith('it failed'))
+      .filter(({ hasFailed }) => hasFailed)
       .map(({ id, reason }) => `${armName(id)} is not in this run: ${reason}`),
     ...comparisons
       // These ratios measure only sending, and a user's arm may change only receiving.

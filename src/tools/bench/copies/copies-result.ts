@@ -76,6 +76,8 @@ export interface MissingArm {
   readonly id: string
   readonly title: string
   readonly reason: string
+  /** Present if the arm was started, and failed. */
+  readonly hasFailed?: true
 }
 
 interface CopiesPoint {

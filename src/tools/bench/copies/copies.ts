@@ -459,7 +459,7 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
     if (id in ARM_TEXTS && !(id in LINUX_WORK) && id !== 'a' && id !== 'b')
       throw new StackError(cause.code, `${armName(id)}: ${cause.message}`, { cause })
     const why = cause.message.split('\n')[0]!.replace(/^copy-work .* --way=\w+: /, '')
-    beside.missing.push(missingArm(id, `it failed: ${why}`))
+    beside.missing.push({ ...missingArm(id, `it failed: ${why}`), hasFailed: true })
   }
   const startSeconds = isC
     ? SLICE_EXTRA_SECONDS

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { getHeapStatistics } from 'node:v8'
+import { findCollector } from '../../../stack/memory/v8-flags.ts'
 
 /** Heap growth in bytes per packet that still counts as none. It covers compiled code and the sampling itself. */
 export const HEAP_BYTES_MAX = 0.05
@@ -31,11 +31,9 @@ export interface HeapGrowth {
 export class HeapWatch {
   private collections = 0
   private readonly observer: PerformanceObserver
-  private readonly gc: () => void
+  private readonly gc = findCollector()!
 
   constructor() {
-    setFlagsFromString('--expose-gc')
-    this.gc = runInNewContext('gc') as () => void
     this.observer = new PerformanceObserver(list => {
       this.collections += list.getEntries().length
     })

@@ -21,6 +21,8 @@ export const FAR = '10.77.1.2'
 export const FAR_V6 = 'fd77:1::2'
 
 export const BUILD_SCRIPT = 'scripts/build-peers'
+/** The script's exit code if the compiler rejects a source. */
+const EXIT_COMPILE_ERROR = 3
 /** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
 export const LINGER_US = 1.5 * SPIN_US
 
@@ -47,8 +49,8 @@ export async function buildPeers({ onProgress, signal }: PeerBuild = {}): Promis
     await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`, { signal })
   } catch (cause) {
     signal?.throwIfAborted()
-    const { stderr = '' } = cause as { stderr?: string }
-    const isBroken = stderr.includes('does not compile')
+    const { code, stderr = '' } = cause as { code?: unknown; stderr?: string }
+    const isBroken = code === EXIT_COMPILE_ERROR
     if (!isBroken && PEERS.every(name => existsSync(peerPath(name)))) return
     throw new StackError('ERR_NOT_FOUND', `the measuring peers cannot be built: ${stderr.trim() || cause}`, {
       cause,

@@ -1,6 +1,7 @@
 /** Tracks a long measurement and reports the current step and the estimated time left. */
 
-export type OnProgress = (text: string) => void
+/** @param isFirstStep - true until a step is done */
+export type OnProgress = (text: string, isFirstStep?: boolean) => void
 
 export interface PlannedStep {
   /** Steps of one kind are expected to miss their estimates by the same factor. */
@@ -42,7 +43,10 @@ export class BenchProgress {
       if (!isOptional || endAt <= this.deadline) endAt += (ms * tookMs) / plannedMs
     }
     const leftMs = Math.max(0, endAt - this.now())
-    this.onProgress(`[${this.done}/${this.steps.length}] ${text} (about ${timeText(leftMs)} left)`)
+    this.onProgress(
+      `[${this.done}/${this.steps.length}] ${text} (about ${timeText(leftMs)} left)`,
+      this.done === 0,
+    )
   }
 
   /** Marks a step as done. */

@@ -25,7 +25,7 @@ export async function compareCopies(
     payloadBytes,
     env: host.env,
     signal,
-    onProgress: (text: string) => out.progress(text, text.startsWith('[0/')),
+    onProgress: (text: string, isFirstStep?: boolean) => out.progress(text, isFirstStep),
   }
   const comparison = await comparePrograms({ before, after }, settings).finally(() => out.progressDone())
   const cwd = process.cwd()
