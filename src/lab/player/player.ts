@@ -8,6 +8,8 @@ import type { RunningNodes, SimStage, StageWorld } from './stage.ts'
 export interface ResultLine {
   readonly text: string
   readonly isProblem: boolean
+  /** True for a workload that was still running when the simulation ended. */
+  readonly isCutShort?: boolean
 }
 
 export type Plays = Readonly<Record<string, (event: LabEvent) => unknown>>

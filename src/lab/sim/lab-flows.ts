@@ -14,13 +14,13 @@ import type { WorkloadReport } from '../flows/reports.ts'
 import { flowTitle } from '../player/flow-names.ts'
 import { Player, type Plays, type ResultLine } from '../player/player.ts'
 import type { LabEvent } from '../topology/topology.ts'
-import { CUT_SHORT } from './cut-short.ts'
 import { pathRate } from './path-rate.ts'
 import { noteStartTraffic, START_MS } from './start-traffic.ts'
 import type { WholeStage } from './whole-stage.ts'
 
 /** Time before its event at which a workload opens the connections that it keeps, in ms. It covers two lost SYNs. */
 const AHEAD_MS = 4_000
+const CUT_SHORT = 'the lab ended before it; let the lab run longer (--seconds), or shorten "for="'
 /** The actions that such connections may be opened ahead of. */
 const MEASURING = ['flows', 'iperf', 'ping', 'stop-ping']
 
@@ -113,7 +113,8 @@ export class LabFlows extends Player<WholeStage> {
     const place = [action, ...targets].join(' ')
     this.begun++
     void run.then(report => {
-      this.ended.push([report, lineOf(report)])
+      const line = lineOf(report)
+      this.ended.push([report, report.failed === CUT_SHORT ? { ...line, isCutShort: true } : line])
       if (report.failed !== null) this.say(`${place}: ${report.failed}`)
       if (report.isCapped)
         this.stage.world.deviations.note({

@@ -200,6 +200,8 @@ export interface FindingEntry {
   readonly deviation?: Deviation
   /** True for a problem that does not fail the run. */
   readonly isWarning?: boolean
+  /** True for a workload that was still running when the simulation ended. @internal */
+  readonly isCutShort?: boolean
 }
 
 /** Entries that stand on the timeline. */

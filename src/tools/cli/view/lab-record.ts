@@ -3,7 +3,6 @@
 import { truncate } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
-import { CUT_SHORT } from '../../../lab/sim/cut-short.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { EntrySink, TimelineEntry } from '../../../node/watch/entries.ts'
@@ -26,7 +25,7 @@ const CUT_SHORT_TEXT = 'the recording was interrupted here, before its planned e
 
 /** A test that `--seconds` has ended is worth a warning, but it has not failed. */
 const asPlanned = (entry: TimelineEntry): TimelineEntry =>
-  entry.type === 'finding' && entry.text.includes(CUT_SHORT) ? { ...entry, isWarning: true } : entry
+  entry.type === 'finding' && entry.isCutShort ? { ...entry, isWarning: true } : entry
 
 /** Reports the problems that a recording would show, and for which time series have no row. */
 class SeriesFaults {
