@@ -237,6 +237,16 @@ describe('a driver with a mistake', () => {
     ['leaks', () => {}, /^a message given to "receive", .* neither passed on nor freed/, 'arbitrary bytes'],
     ['drops', (mp: streams.Mblk) => streams.freemsg(mp), /no packet arrived/],
     [
+      'writes after freeing',
+      (mp: streams.Mblk) => {
+        const { bytes, rptr } = mp
+        streams.freemsg(mp)
+        bytes[rptr] = 1
+      },
+      /the driver writes to freed memory/,
+      'arbitrary bytes',
+    ],
+    [
       'frees twice',
       (mp: streams.Mblk) => [streams.freemsg(mp), streams.freemsg(mp)],
       /drivers.test.ts:\d+: freemsg/,

@@ -30,7 +30,7 @@ import {
   readLinkInfo,
 } from '../../../stack/streams/link-info.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
-import type { Arena } from '../../../stack/streams/mblk/arena.ts'
+import { type Arena, ArenaLeak } from '../../../stack/streams/mblk/arena.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
@@ -99,10 +99,11 @@ class LinkBench {
     this.mistake ??= new Mistake(thrownMessage(error), { place: placeOfError(this.info, error) })
   }
 
-  /** @returns the leak that explains a rule's failure, or null */
-  leakBehind(error: unknown): ModuleMistake | null {
-    const [mp] = thrownMessage(error).includes('arena not whole') ? (this.arena?.keptMessages() ?? []) : []
-    if (mp === undefined) return null
+  /** @returns the leak or the write to freed memory that explains a rule's failure, or null */
+  causeOf(error: unknown): ModuleMistake | null {
+    if (this.arena === null) return null
+    const [mp] = error instanceof ArenaLeak ? this.arena.keptMessages() : []
+    if (mp === undefined) return strayWrite('driver', [this.arena])
     const isSent = this.uppers.has(mp.keeper as object)
     const [receiver, calls] = this.isDefined
       ? [isSent ? '"send"' : '"receive"', 'link.deliver, lower.send, link.takeBytes, link.drop or freemsg']
@@ -384,7 +385,7 @@ export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {
       try {
         run()
       } catch (error) {
-        throw bench.mistake ?? strayWrite('driver', error) ?? bench.leakBehind(error) ?? error
+        throw bench.mistake ?? bench.causeOf(error) ?? error
       }
       if (bench.mistake !== null) throw bench.mistake
     },

@@ -289,7 +289,8 @@ export function pairCases<Bench extends { readonly pair: NodePair }>(
         const note = rule(bench)
         if (note) one.note = note
       } catch (error) {
-        if (!(error instanceof Unchecked)) throw strayWrite('driver', error) ?? error
+        const arenas = bench.pair.time.runtimes.map(({ arena }) => arena)
+        if (!(error instanceof Unchecked)) throw strayWrite('driver', arenas) ?? error
         one.skipped = error.message
       }
       bench.pair.finish()

@@ -2,7 +2,7 @@
 import { splitTrace } from '../../base/stack-trace.ts'
 import { seconds } from '../../base/time.ts'
 import type { Timer, Timers } from '../../base/timers.ts'
-import { thrownMessage } from '../../base/user-code.ts'
+import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, typeName } from '../../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../../streams/module.ts'
@@ -105,9 +105,9 @@ function leakedMessage({ test }: Bench): ModuleMistake | null {
   return new ModuleMistake(text, { block: [dblk, 'used'], procedure: q.put.name })
 }
 
-/** @returns the mistake behind an error that reports a write to a free block; null for any other error */
-export function strayWrite(writer: 'module' | 'driver', error: unknown): ModuleMistake | null {
-  if (!/a freed \w+ block was written/.test(thrownMessage(error))) return null
+/** @returns null unless one of the arenas has found a write to a free block */
+export function strayWrite(writer: 'module' | 'driver', arenas: readonly Arena[]): ModuleMistake | null {
+  if (!arenas.some(arena => arena.hasStrayWrite)) return null
   return new ModuleMistake(
     `the ${writer} writes to freed memory. In bytes(mp), the data starts at mp.rptr, not at 0. ${KEPT_VIEW}`,
   )
@@ -121,7 +121,7 @@ export function strayWrite(writer: 'module' | 'driver', error: unknown): ModuleM
 export function causeOf(bench: Bench, error: unknown): ModuleMistake | null {
   if (error instanceof ModuleMistake) return error
   const { test, top, bottom, stream } = bench
-  const stray = strayWrite('module', error)
+  const stray = strayWrite('module', [test.arena])
   if (stray !== null) return faultOf(test) ?? stray
   try {
     expectNoFault(test)

@@ -121,6 +121,8 @@ export class Arena {
   memory: Memory = portableMemory
   /** @internal */
   readonly poison: boolean
+  /** True once a write to a free block was found. @internal */
+  hasStrayWrite = false
   private readonly viewLimit: number
   /** One list for each medium size, smallest first. None over given blocks, which their owner knows only whole. */
   private readonly splits: readonly SplitList<Dblk>[] = []
@@ -508,7 +510,7 @@ export class Arena {
   assertWhole(): void {
     const state = this.state()
     const out = state.blocksInUse + state.viewsInUse + state.foreignInUse
-    assert(out === 0, `arena not whole: ${JSON.stringify(state)}`)
+    if (out !== 0) throw new ArenaLeak(`arena not whole: ${JSON.stringify(state)}`)
     if (this.poison) for (const dblk of this.dblks) this.checkPoison(dblk)
   }
 
@@ -605,10 +607,14 @@ export class Arena {
     while (from < dblk.lim && this.words[from >> 2] === POISON_WORD) from += 4
     for (let i = from; i < dblk.lim; i++) {
       if (dblk.bytes[i] === POISON) continue
+      this.hasStrayWrite = true
       throw new AssertionError(`a freed ${dblk.sizeClass!.name} block was written at byte ${i - dblk.base}`)
     }
   }
 }
+
+/** Blocks or views are in use although all should be free. */
+export class ArenaLeak extends AssertionError {}
 
 /** The caller is in the middle of freeing a message, which an exception would leave half freed. */
 function returnToProgram(arena: Arena, freeRoutine: FreeRoutine, bytes: Uint8Array, cookie: number): void {
