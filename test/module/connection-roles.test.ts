@@ -16,7 +16,11 @@ import { flat, insertBetween, makeRig, makeTestRuntime, moduleCompliance } from 
 import { withTransport } from 'putnext/transport'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { proxy } from '../../docs/examples/modules/proxy.ts'
+import { portDriverMistake } from '../../src/node/config/network.ts'
 import { type TunHost, tunDriver } from '../../src/stack/driver/tun.ts'
+import { wireguardDriver } from '../../src/stack/driver/wireguard/driver.ts'
+import { loopbackDriver } from '../../src/stack/inet/ip/output/loopback.ts'
+import type { AnyDriver } from '../../src/stack/streams/module.ts'
 import { openSuccessor, takeOver } from '../support/built-replace.ts'
 
 type Host = Parameters<typeof createServer>[0]
@@ -154,6 +158,20 @@ describe('a port that cannot act', () => {
     const { runtime } = makeTestRuntime()
     register(runtime)
     expect(() => runtime.registry.setAutopush(driver, [{ module: 'null', port: 53 }])).toThrow(message)
+  })
+
+  it('is refused in a file for the same drivers as in a running stack', () => {
+    const { runtime } = makeTestRuntime()
+    new InetStack(runtime)
+    const drivers = [
+      ...['ip', 'icmp', 'udp', 'tcp'].map(name => runtime.registry.find(name) as AnyDriver),
+      ...(['tun', 'tap', 'ethernet'] as const).map(kind => tunDriver({} as TunHost, kind)),
+      makeWire()[0],
+      loopbackDriver,
+      wireguardDriver({} as never, {} as never),
+    ]
+    for (const { name, isConnectionless = false } of drivers)
+      expect(portDriverMistake(name) !== null, name).toBe(isConnectionless)
   })
 
   it("is refused for a user's protocol with datagram sockets, and for a user's driver", async () => {
