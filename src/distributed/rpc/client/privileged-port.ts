@@ -1,5 +1,6 @@
 /** Calls from a port below 1024, which is the only kind that an NFS server believes. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { errnoOf } from '../../../stack/kernel/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { StreamChannel } from '../channel/stream-channel.ts'
 import { RpcClient } from './client.ts'
@@ -14,8 +15,11 @@ export function portProblem(error: unknown): 'taken' | 'forbidden' | null {
   if (!(error instanceof StackError)) return null
   if (error.code === 'ERR_ADDR_IN_USE' || error.code === 'ERR_ADDR_NOT_AVAILABLE') return 'taken'
   // A server that refuses a certificate gives ERR_ACCESS too.
-  return /\b(EACCES|EPERM)\b/.test(error.message) ? 'forbidden' : null
+  return isDeniedByKernel(error) ? 'forbidden' : null
 }
+
+const isDeniedByKernel = (error: unknown): boolean =>
+  error instanceof Error && (['EACCES', 'EPERM'].includes(errnoOf(error)) || isDeniedByKernel(error.cause))
 
 /** Connects over TCP to an IP address. @returns null if this process gets no such port */
 export async function connectPrivileged(

@@ -29,7 +29,7 @@ const RECONNECT_MS = 200
 /** Pause of a program between two waits for a change, in ms. */
 const WAIT_PAUSE_MS = 300
 
-const isDoom = (error: unknown): boolean => error instanceof Error && error.message === DOOM
+const isDoom = (error: unknown): boolean => error instanceof Error && 'code' in error && error.code === DOOM
 const hasFailed = (error: unknown): boolean =>
   isDoom(error) || (error instanceof StackError && !error.mayHaveRun)
 

@@ -64,8 +64,8 @@ interface Ledgered extends VersionedState {
 /** The ways to run one of the user's commands. Only later code has `added`; `doomed` throws afterwards. */
 export type LedgerCommand = 'run' | 'added' | 'doomed'
 
-/** The message of the error that `doomed` throws. */
-export const DOOM = 'the check throws after this command'
+/** The code of the error that `doomed` throws. */
+export const DOOM = 'DOOMED'
 
 const ALARM_MS = 200
 
@@ -129,7 +129,7 @@ export class LedgeredMachine {
       doomed(own: Ledgered, call: NumberedCall, context: StateMachineContext): never {
         if (own.isSmall) command(own, call, context)
         else own.ledger.set(own.ledger.size, { id: call.id, ...momentOf(context) })
-        throw new Error(DOOM)
+        throw Object.assign(new Error('the check throws after this command'), { code: DOOM })
       },
       due: (own: Ledgered, call: NumberedCall, context: StateMachineContext): void => {
         const moment = momentOf(context)
