@@ -17,14 +17,19 @@ export const placeText = ({ address, port }: MemberAddress): string =>
 /**
  * @param members - each is a name or an address, perhaps with a port: `n1`, `10.0.0.1:7000`, `[fd00::1]:7000`
  * @param port - of the members that have none
+ * @param bad - makes the error for a mistake in `members`
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function parseMemberAddresses(members: readonly string[], port: number): MemberAddress[] {
-  if (!Array.isArray(members) || members.length === 0) throw badMembers('must list at least one member')
+export function parseMemberAddresses(
+  members: readonly string[],
+  port: number,
+  bad: (problem: string) => Error = badMembers,
+): MemberAddress[] {
+  if (!Array.isArray(members) || members.length === 0) throw bad('must list at least one member')
   if (!isPort(port)) throw new StackError('ERR_BAD_ARGUMENT', `port must be from 1 to 65535, not ${port}`)
-  const places = members.map(member => placeOf(member, port))
+  const places = members.map(member => placeOf(member, port, bad))
   const twice = places.map(placeText).find((text, at, all) => all.indexOf(text) !== at)
-  if (twice !== undefined) throw badMembers(`lists ${twice} twice`)
+  if (twice !== undefined) throw bad(`lists ${twice} twice`)
   return places
 }
 
@@ -37,13 +42,13 @@ export function checkNames(host: SocketHost, places: readonly MemberAddress[]): 
     })
 }
 
-function placeOf(member: string, usualPort: number): MemberAddress {
+function placeOf(member: string, usualPort: number, bad: (problem: string) => Error): MemberAddress {
   const text = typeof member === 'string' ? member : ''
   if (parseAddress(text) !== null) return { address: text, port: usualPort }
   const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
   const place = { address: bracketed ?? plain ?? '', port: digits === undefined ? usualPort : Number(digits) }
   if (!isAddress(place.address) || !isPort(place.port))
-    throw badMembers(`has ${JSON.stringify(member)}, which is no name or address`)
+    throw bad(`has ${JSON.stringify(member)}, which is no name or address`)
   return place
 }
 

@@ -4,7 +4,7 @@ import { checkNodeConfig } from '../../node/config/config.ts'
 import { rulesOf } from '../../node/config/filter.ts'
 import { loneKeyLines } from '../../node/config/impair-entries.ts'
 import { validNodeConfig } from '../../node/config/meaning.ts'
-import { ConfigError } from '../../node/config/yaml-reader.ts'
+import { ConfigError, keyedText } from '../../node/config/yaml-reader.ts'
 import { kernelSideMistakes } from '../../node/links/kernel-side.ts'
 import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
 import { changedKeys, restartedServices } from './managed/live-keys.ts'
@@ -18,9 +18,7 @@ export function mistakesOf(file: unknown): string[] {
     return kernelSideMistakes(config)
   } catch (error) {
     if (!(error instanceof ConfigError)) return [`filter: ${(error as Error).message}`]
-    const lines = error.problems.map(({ where, message }) =>
-      where === '' ? message : `${where}: ${message}`,
-    )
+    const lines = error.problems.map(keyedText)
     // A list of modules is never merged with another, so this is a mistake also in a file that lacks keys.
     return validNodeConfig(file) === null ? [...lines, ...loneKeyLines(file)] : lines
   }

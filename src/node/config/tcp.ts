@@ -1,6 +1,5 @@
 /** The part of a node's configuration that sets TCP: the same names and ranges as `putnext plumb NODE set tcp`. */
 import * as v from 'valibot'
-import { StackError } from '../../stack/base/errors.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import {
   CONGESTION_TEXT,
@@ -58,11 +57,11 @@ export const tcpSchema = v.pipe(
     try {
       // Any control passes here: the node's files are not loaded yet.
       const { congestion: name, ...amounts } = dataset.value
-      const read = readTcpSettings(amounts)
+      const read = readTcpSettings(amounts, TCP_SETTINGS, undefined, RangeError)
       return name === undefined ? read : { congestion: congestionNamed(name) ?? String(name), ...read }
     } catch (error) {
-      if (!(error instanceof StackError)) throw error
-      addIssue({ message: error.message.replace('tcp: ', '') })
+      if (!(error instanceof RangeError)) throw error
+      addIssue({ message: error.message })
       return NEVER
     }
   }),

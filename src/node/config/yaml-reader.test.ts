@@ -148,3 +148,13 @@ describe('node/yaml-reader: what is refused, with its limit', () => {
     expect(refusal(']'.repeat(100_000)).split('\n').length).toBeLessThanOrEqual(50)
   })
 })
+
+it('an error lists its problems without positions, and counts the rest', () => {
+  const problems = [
+    { line: 2, column: 1, where: 'mtu', message: 'is too large' },
+    { line: 1, column: 1, where: '', message: 'is no mapping' },
+  ]
+  expect(new ConfigError('a.yaml', problems, 3).withoutPositions()).toBe(
+    'is no mapping\nmtu: is too large\n3 more problems',
+  )
+})

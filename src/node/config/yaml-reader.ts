@@ -34,25 +34,35 @@ export interface ConfigProblem {
 /** Stands for the file's name if a program gave an object. Its text is generated, so a position would not help. */
 export const NO_FILE = 'the lab'
 
+/** Text of a problem without its file and position. */
+export const keyedText = ({ where, message }: ConfigProblem): string =>
+  where === '' ? message : `${where}: ${message}`
+
 /** Text of a problem as compilers write it, so that editors find the place. */
 export function problemText(file: string, problem: ConfigProblem): string {
-  const where = problem.where === '' ? '' : `${problem.where}: `
   const position = file === NO_FILE ? '' : `:${problem.line}:${problem.column}`
-  return `${file}${position}: ${where}${problem.message}`
+  return `${file}${position}: ${keyedText(problem)}`
 }
 
 /** Bad configuration with every problem found; the message has one line for each. */
 export class ConfigError extends StackError {
   /** The problems, in the order of their positions in the file. */
   readonly problems: readonly ConfigProblem[]
+  readonly #rest: readonly string[]
 
   /** @param more - number of further problems that were found but are not listed */
   constructor(file: string, problems: readonly ConfigProblem[], more = 0) {
     const inOrder = [...problems].sort((a, b) => a.line - b.line || a.column - b.column)
     const lines = inOrder.map(problem => problemText(file, problem))
-    if (more > 0) lines.push(`${file}: ${more} more problems`)
-    super('ERR_BAD_CONFIG', lines.join('\n'))
+    const rest = more > 0 ? [`${more} more problems`] : []
+    super('ERR_BAD_CONFIG', [...lines, ...rest.map(line => `${file}: ${line}`)].join('\n'))
     this.problems = inOrder
+    this.#rest = rest
+  }
+
+  /** The message without file names and positions. @internal */
+  withoutPositions(): string {
+    return [...this.problems.map(keyedText), ...this.#rest].join('\n')
   }
 }
 

@@ -28,6 +28,11 @@ interface UsedFile extends FileVersion {
   readonly role: 'service' | 'module'
 }
 
+interface Warning {
+  readonly problem: string
+  readonly advice: string
+}
+
 const remedy = (): string => `${restartAdvice()} to load that file again`
 
 /** The latest version of each file that a node was given. */
@@ -36,37 +41,36 @@ const used = new WeakMap<Runtime, Map<string, UsedFile>>()
 const titleOf = ({ role, real }: UsedFile): string => `the ${role} ${basename(real)}`
 const isSigned = ({ url }: FileVersion): boolean => url.includes('?signed=')
 
-const oldImport = (holder: UsedFile, real: string, advice = remedy()): string =>
-  `${titleOf(holder)} keeps the old version of ${real}, which it imports: ${advice}`
+const oldImport = (holder: UsedFile, real: string, advice = remedy()): Warning => ({
+  problem: `${titleOf(holder)} keeps the old version of ${real}, which it imports`,
+  advice,
+})
+const oldFile = (file: UsedFile, advice: string): Warning => ({
+  problem: `${titleOf(file)} keeps the old version of ${file.real}`,
+  advice,
+})
 
 const RELOAD_TOO = 'reload that module too'
 
 const urlsOf = ({ real, url, imports }: FileVersion): Map<string, string> => new Map(imports).set(real, url)
 
 /** @param file - was loaded last, so it has the newer code */
-function conflicts(file: UsedFile, other: UsedFile): string[] {
+function conflicts(file: UsedFile, other: UsedFile): Warning[] {
   if (file.url === other.url) return []
-  if (file.real === other.real)
-    return [`${titleOf(other)} keeps the old version of ${file.real}: ${remedy()}`]
+  if (file.real === other.real) return [oldFile(other, remedy())]
   if (isSigned(file)) {
     const shared = [file.real, ...file.imports.keys()].filter(
       real => real === other.real || other.imports.has(real),
     )
     if (shared.length === 0) return []
-    return [
-      `${titleOf(file)} and ${titleOf(other)} are signed apart, so each has its own copy of ${shared.join(', ')}: ` +
-        'to share variables, export both from one signed file',
-    ]
+    const problem = `${titleOf(file)} and ${titleOf(other)} are signed apart, so each has its own copy of ${shared.join(', ')}`
+    return [{ problem, advice: 'to share variables, export both from one signed file' }]
   }
   const advice = other.role === 'module' ? RELOAD_TOO : remedy()
   const urls = urlsOf(file)
   return [...urlsOf(other)]
     .filter(([real, url]) => (urls.get(real) ?? url) !== url)
-    .map(([real]) =>
-      real === other.real
-        ? `${titleOf(other)} keeps the old version of ${real}: ${advice}`
-        : oldImport(other, real, advice),
-    )
+    .map(([real]) => (real === other.real ? oldFile(other, advice) : oldImport(other, real, advice)))
 }
 
 /**
@@ -77,24 +81,25 @@ export function useVersion(runtime: Runtime, role: UsedFile['role'], version: Fi
   const files = used.get(runtime) ?? new Map<string, UsedFile>()
   const file = { ...version, role }
   used.set(runtime, files.set(`${role} ${file.real}`, file))
-  const warnings = new Set([
+  const found = [
     ...editedImports(file).map(real => oldImport(file, real)),
     ...[...files.values()].flatMap(other => conflicts(file, other)),
-  ])
+  ]
   if (heldByProgram.has(file.real) && file.url !== plainUrl(file.real))
-    warnings.add(
-      `the program keeps another copy of ${file.real}, which is its main file or was written while it ran: ` +
-        'to share variables, put them in a file that both import',
-    )
-  if ((runtime.siblings?.index ?? 0) === 0) report(runtime, file, [...warnings])
-  return [...warnings]
+    found.push({
+      problem: `the program keeps another copy of ${file.real}, which is its main file or was written while it ran`,
+      advice: 'to share variables, put them in a file that both import',
+    })
+  const warnings = new Map(found.map(one => [`${one.problem}: ${one.advice}`, one]))
+  if ((runtime.siblings?.index ?? 0) === 0) report(runtime, file, warnings)
+  return [...warnings.keys()]
 }
 
 /** Old code is a deviation. A second copy of the same code is none, since it may have no variables. */
-function report(runtime: Runtime, { real }: UsedFile, warnings: readonly string[]): void {
-  for (const text of warnings) runtime.event('warn', 'module.old-version', text)
+function report(runtime: Runtime, { real }: UsedFile, warnings: ReadonlyMap<string, Warning>): void {
+  for (const text of warnings.keys()) runtime.event('warn', 'module.old-version', text)
   for (const advice of [remedy(), RELOAD_TOO]) {
-    const old = warnings.filter(text => text.endsWith(advice)).map(text => text.slice(0, -advice.length - 2))
+    const old = [...warnings.values()].filter(one => one.advice === advice).map(one => one.problem)
     if (old.length === 0) continue
     const text = `with only a part of its effect: ${old.join('; ')}`
     runtime.deviations.note({

@@ -154,36 +154,34 @@ function asFields(what: string, value: unknown, known: readonly string[], code: 
 /**
  * Validates stack settings from outside. The result has only the settings that were given.
  * @param before - the current settings, since some are only valid in combination
+ * @param bad - makes the error for a wrong value
  * @throws StackError `ERR_BAD_CONFIG`, naming the setting and its range
  */
 export function readTcpSettings(
   value: unknown,
   before: Readonly<TcpSettings> = TCP_SETTINGS,
   controls: KnownControls = CONGESTION_CONTROLS,
+  bad = (problem: string): Error => new StackError('ERR_BAD_CONFIG', `tcp: ${problem}`),
 ): Partial<TcpSettings> {
   const names = Object.keys(TCP_SETTING_RANGES) as TcpAmount[]
   const given = asFields('tcp', value, [...names, 'congestion'], 'ERR_BAD_CONFIG')
   const read: Partial<TcpSettings> = {}
   if (given['congestion'] !== undefined) {
     const name = readCongestion(given['congestion'], controls, 'ERR_BAD_CONFIG')
-    if (name === undefined)
-      throw new StackError('ERR_BAD_CONFIG', `tcp: congestion has to be ${[...controls.keys()].join(' or ')}`)
+    if (name === undefined) throw bad(`congestion has to be ${[...controls.keys()].join(' or ')}`)
     read.congestion = name
   }
   for (const name of names) {
     if (given[name] === undefined) continue
     const range = TCP_SETTING_RANGES[name]
     const problem = problemWith(given[name], range)
-    if (problem !== null) throw new StackError('ERR_BAD_CONFIG', `tcp: ${name} ${problem}`)
+    if (problem !== null) throw bad(`${name} ${problem}`)
     Object.assign(read, { [name]: toNumber(given[name], range.unit) })
   }
   const whole = { ...before, ...read }
   for (const [low, high] of ORDERED) {
     if (whole[low] > whole[high])
-      throw new StackError(
-        'ERR_BAD_CONFIG',
-        `tcp: ${low} (${whole[low]}) must not be more than ${high} (${whole[high]})`,
-      )
+      throw bad(`${low} (${whole[low]}) must not be more than ${high} (${whole[high]})`)
   }
   return read
 }

@@ -79,17 +79,21 @@ export function readKeyHolder(certificate: string, keySource = certificate): Key
 }
 
 /** Applies the revocation lists of a file, which may also hold the certificates of their authorities. */
-export function applyRevocationFile(credentials: HeldCredentials, source: string): void {
+export function applyRevocationFile(
+  credentials: HeldCredentials,
+  source: string,
+  name = nameOf(source),
+): void {
   const data = readPemOrDer(source)
   const hasAuthorities = typeof data === 'string' && data.includes('BEGIN CERTIFICATE')
-  const authorities = hasAuthorities ? parseCertificates(data, nameOf(source)) : []
-  const lists = parseRevocationLists(data, nameOf(source))
+  const authorities = hasAuthorities ? parseCertificates(data, name) : []
+  const lists = parseRevocationLists(data, name)
   // A node saves lists with lower numbers behind the newest one of their issuer.
   const isAddition = (list: RevocationList): boolean =>
     list.namesNodes && lists.find(({ issuer }) => isSameName(issuer, list.issuer)) !== list
   const older = lists.filter(list => !credentials.replaceRevocations(list, authorities))
   if (!older.every(isAddition))
-    throw new StackError('ERR_BAD_ARGUMENT', `${nameOf(source)} is older than the revocation list in force`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${name} is older than the revocation list in force`, {
       hint: 'get the current list from the CA',
     })
 }

@@ -30,11 +30,12 @@ export async function managedConfig(
 /** Loads the YAML reader, which words the mistakes, only for a file that has some. */
 async function refuse(file: NodeFile): Promise<NodeConfig> {
   const { checkAcceptedConfig } = await import('../../../node/config/config.ts')
+  const { ConfigError } = await import('../../../node/config/yaml-reader.ts')
   try {
     return checkAcceptedConfig(file)
   } catch (cause) {
     // The file was never written, so its lines and columns would mislead.
-    const text = (cause as Error).message.replace(/^configuration:(?:\d+:\d+:)? /gm, '')
+    const text = cause instanceof ConfigError ? cause.withoutPositions() : (cause as Error).message
     throw new StackError('ERR_BAD_CONFIG', text, { cause })
   }
 }

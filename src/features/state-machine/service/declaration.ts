@@ -40,9 +40,9 @@ export const isServiceName = (name: string, services: NodeOutline['services']): 
 
 function problemOf(entry: StateMachineEntry): OptionProblem | null {
   try {
-    if (entry.members !== undefined) parseMemberAddresses(entry.members, entry.port)
+    if (entry.members !== undefined) parseMemberAddresses(entry.members, entry.port, Error)
   } catch (error) {
-    return { key: 'members', message: (error as Error).message.replace(/^members /, '') }
+    return { key: 'members', message: (error as Error).message }
   }
   if (entry.module !== undefined)
     return entry.directory === undefined

@@ -169,16 +169,16 @@ export class KeptRevocations {
         hint: `check the address, since a revoked node may pose as the CA. If a clock was wrong, set it and delete ${this.place.revoked}`,
       })
     try {
-      this.apply(list)
+      this.apply(list, 'it')
     } catch (error) {
-      throw refusal((error as Error).message.replace('the PEM text', 'it'))
+      throw refusal((error as Error).message)
     }
     const lists = [...this.credentials.state.lists.values()]
     if (lists.every(({ nextMs }) => (nextMs ?? 0) < Date.now())) throw refusal('it is out of date')
   }
 
-  private apply({ pem, refreshMs }: FetchedList): void {
-    applyRevocationFile(this.credentials, pem)
+  private apply({ pem, refreshMs }: FetchedList, name?: string): void {
+    applyRevocationFile(this.credentials, pem, name)
     this.unsaved = pem
     this.fault = null
     this.triedMs = Date.now()
