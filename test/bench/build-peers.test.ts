@@ -14,7 +14,9 @@ const PROGRAMS = ['bash', 'dirname', 'find', 'mkdir', 'mktemp', 'rm', 'uname', '
 const reason = process.platform === 'linux' ? '' : 'not Linux'
 
 /** Runs a copy of the script, with no compiler on its path. */
-async function rebuild(compiler: string): Promise<{ stderr: string; isKept: boolean }> {
+async function rebuild(
+  compiler: string,
+): Promise<{ status: number | null; stderr: string; isKept: boolean }> {
   const root = mkdtempSync(join(tmpdir(), 'putnext-peers-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
   for (const path of ['scripts/build-peers', 'native-shims'])

@@ -20,7 +20,6 @@ import { portDriverMistake } from '../../src/node/config/network.ts'
 import { type TunHost, tunDriver } from '../../src/stack/driver/tun.ts'
 import { wireguardDriver } from '../../src/stack/driver/wireguard/driver.ts'
 import { loopbackDriver } from '../../src/stack/inet/ip/output/loopback.ts'
-import type { AnyDriver } from '../../src/stack/streams/module.ts'
 import { openSuccessor, takeOver } from '../support/built-replace.ts'
 
 type Host = Parameters<typeof createServer>[0]
@@ -163,8 +162,8 @@ describe('a port that cannot act', () => {
   it('is refused in a file for the same drivers as in a running stack', () => {
     const { runtime } = makeTestRuntime()
     new InetStack(runtime)
-    const drivers = [
-      ...['ip', 'icmp', 'udp', 'tcp'].map(name => runtime.registry.find(name) as AnyDriver),
+    const drivers: { readonly name: string; readonly isConnectionless?: boolean }[] = [
+      ...['ip', 'icmp', 'udp', 'tcp'].map(name => runtime.registry.find(name)),
       ...(['tun', 'tap', 'ethernet'] as const).map(kind => tunDriver({} as TunHost, kind)),
       makeWire()[0],
       loopbackDriver,

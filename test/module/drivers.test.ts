@@ -239,7 +239,7 @@ describe('a driver with a mistake', () => {
     [
       'writes after freeing',
       (mp: streams.Mblk) => {
-        const { bytes, rptr } = mp
+        const [bytes, rptr] = [mp.bytes as unknown as Uint8Array, mp.rptr]
         streams.freemsg(mp)
         bytes[rptr] = 1
       },

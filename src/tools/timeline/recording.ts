@@ -179,6 +179,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       key: optional(text),
       deviation: optional(deviation),
       isWarning: optional(flag),
+      isCutShort: optional(flag),
     },
   } satisfies { [Entry in TimelineEntry as Entry['type']]: Record<Exclude<keyof Entry, 'type'>, Guard> }),
 )

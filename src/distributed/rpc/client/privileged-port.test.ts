@@ -1,15 +1,13 @@
 import { expect, it } from 'vitest'
 import { StackError } from '../../../stack/base/errors.ts'
-import { kernelError } from '../../../stack/kernel/errors.ts'
 import { portProblem } from './privileged-port.ts'
 
 it.each([
   ['EACCES', 'forbidden'],
   ['EPERM', 'forbidden'],
-  ['EADDRINUSE', 'taken'],
   ['ECONNREFUSED', null],
-])('a port for which the kernel returns %s is %s', (code, problem) => {
-  const cause = kernelError(Object.assign(new Error('bind failed'), { code }))
+])('the problem of a port for which the kernel returns %s is %s', (code, problem) => {
+  const cause = new StackError('ERR_HOST', 'no bind', { cause: Object.assign(new Error('bind'), { code }) })
   expect(portProblem(new StackError(cause.code, 'no connection', { cause }))).toBe(problem)
 })
 

@@ -1,6 +1,5 @@
 /** Calls from a port below 1024, which is the only kind that an NFS server believes. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { errnoOf } from '../../../stack/kernel/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { StreamChannel } from '../channel/stream-channel.ts'
 import { RpcClient } from './client.ts'
@@ -18,8 +17,10 @@ export function portProblem(error: unknown): 'taken' | 'forbidden' | null {
   return isDeniedByKernel(error) ? 'forbidden' : null
 }
 
-const isDeniedByKernel = (error: unknown): boolean =>
-  error instanceof Error && (['EACCES', 'EPERM'].includes(errnoOf(error)) || isDeniedByKernel(error.cause))
+function isDeniedByKernel(error: unknown): boolean {
+  const { code, cause } = error as NodeJS.ErrnoException
+  return code === 'EACCES' || code === 'EPERM' || (cause instanceof Error && isDeniedByKernel(cause))
+}
 
 /** Connects over TCP to an IP address. @returns null if this process gets no such port */
 export async function connectPrivileged(
