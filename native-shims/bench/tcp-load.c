@@ -11,7 +11,8 @@
 //
 // --bytes of each write, --connections at a time, --source the first of the addresses to come from, one for each
 // 25,000 connections. With --whole, "receive" is woken only for a whole buffer. --streams: "send" or "receive" on so many
-// connections, with one rate for all.
+// connections, with one rate for all. With --wait, "source" sends only after it has received a byte, and "pipeline" says
+// {"ready":true} when its connections are open, and measures at each SIGUSR1.
 #include "peer.h"
 
 #include <arpa/inet.h>
@@ -33,18 +34,20 @@
 // Fewer than fit in the queue of a device (500 packets) and in the backlog of a listener (511).
 #define UNDER_WAY_MAX 128
 #define PATIENCE_MS 10000
+// Longest wait of "pipeline --wait" for its signal.
+#define WAIT_SECONDS 120
 
 struct options {
   const char *mode, *address, *port, *source;
   double seconds, warmup;
   size_t bytes;
   unsigned connections, streams;
-  bool whole;
+  bool whole, wait;
 };
 
 _Noreturn static void usage(void) {
   fprintf(stderr, "usage: tcp-load send|receive|pingpong|churn|pipeline|hold|sink|source|echo|digest ADDRESS PORT [--seconds S] [--warmup S] "
-                  "[--bytes N] [--connections N] [--source ADDRESS] [--whole] [--streams N]\n");
+                  "[--bytes N] [--connections N] [--source ADDRESS] [--whole] [--wait] [--streams N]\n");
   exit(2);
 }
 
@@ -317,6 +320,24 @@ static int churn(const struct options *o) {
   return 0;
 }
 
+// Blocks SIGUSR1 first, because the reader of the line may send it at once.
+static sigset_t say_ready(void) {
+  sigset_t asked;
+  sigemptyset(&asked);
+  sigaddset(&asked, SIGUSR1);
+  sigprocmask(SIG_BLOCK, &asked, NULL);
+  printf("{\"ready\":true}\n");
+  return asked;
+}
+
+// Flushes the output, and waits for the signal. False if the program is stopped first.
+static bool is_asked(const sigset_t *asked) {
+  fflush(stdout);
+  for (struct timespec second = {1, 0}; !stopped;)
+    if (sigtimedwait(asked, NULL, &second) == SIGUSR1) return true;
+  return false;
+}
+
 static void write_all(int fd, const char *data, size_t bytes) {
   if (write(fd, data, bytes) != (ssize_t)bytes) fail("write");
 }
@@ -343,6 +364,12 @@ static double pipeline_for(const struct options *o, int poller, const int *fds, 
   return (double)bytes / (now_seconds() - begin);
 }
 
+static void report_pipeline(const struct options *o, int poller, const int *fds, size_t *due, char *data) {
+  if (o->warmup > 0) pipeline_for(o, poller, fds, due, data, o->warmup);
+  double cpu = cpu_seconds(), rate = pipeline_for(o, poller, fds, due, data, o->seconds);
+  printf("{\"mode\":\"pipeline\",\"bytesPerSecond\":%.0f,\"cpu\":%.3f}\n", rate, (cpu_seconds() - cpu) / o->seconds);
+}
+
 static int pipeline(const struct options *o) {
   struct addrinfo *to = resolve(o->address, o->port);
   int poller = epoll_create1(EPOLL_CLOEXEC), *fds = calloc(o->connections, sizeof *fds);
@@ -351,9 +378,15 @@ static int pipeline(const struct options *o) {
   char *data = memory_for(o->bytes);
   allow_descriptors(o->connections + 64);
   for (unsigned i = 0; i < o->connections; i++) watch(poller, fds[i] = dial(to), EPOLLIN, i, EPOLL_CTL_ADD);
-  if (o->warmup > 0) pipeline_for(o, poller, fds, due, data, o->warmup);
-  double cpu = cpu_seconds(), rate = pipeline_for(o, poller, fds, due, data, o->seconds);
-  printf("{\"mode\":\"pipeline\",\"bytesPerSecond\":%.0f,\"cpu\":%.3f}\n", rate, (cpu_seconds() - cpu) / o->seconds);
+  if (!o->wait) {
+    report_pipeline(o, poller, fds, due, data);
+    return 0;
+  }
+  alarm(WAIT_SECONDS);
+  for (sigset_t asked = say_ready(); is_asked(&asked); alarm(WAIT_SECONDS)) {
+    bound_life(o->seconds + o->warmup);
+    report_pipeline(o, poller, fds, due, data);
+  }
   return 0;
 }
 
@@ -428,19 +461,11 @@ static int hold(const struct options *o) {
   if (h.held == NULL) fail("memory");
   for (unsigned i = 0; i < o->connections; i++) h.held[i].fd = -1;
   allow_descriptors(o->connections + 64);
-  sigset_t asked;
-  sigemptyset(&asked);
-  sigaddset(&asked, SIGUSR1);
-  sigprocmask(SIG_BLOCK, &asked, NULL);
   for_each_held(&h, begin_open, end_open);
-  printf("{\"ready\":true}\n");
-  fflush(stdout);
-  for (struct timespec second = {1, 0}; !stopped;) {
-    if (sigtimedwait(&asked, NULL, &second) != SIGUSR1) continue;
+  for (sigset_t asked = say_ready(); is_asked(&asked);) {
     h.echoes = 0;
     for_each_held(&h, begin_echo, end_echo);
     printf("{\"mode\":\"hold\",\"open\":%u,\"echoes\":%u,\"worstMs\":%.2f}\n", h.open, h.echoes, h.worst * 1e3);
-    fflush(stdout);
   }
   for (unsigned i = 0; i < o->connections; i++)
     if (h.held[i].fd >= 0) hard_close(h.held[i].fd);
@@ -468,7 +493,7 @@ static void *serve_one(void *argument) {
   char *buffer = memory_for(serving->bytes);
   bool digests = strcmp(serving->mode, "digest") == 0;
   if (digests) digest_one(fd, buffer);
-  for (ssize_t n = digests ? 0 : 1; n > 0;) {
+  for (ssize_t n = digests ? 0 : serving->wait ? read(fd, buffer, 1) : 1; n > 0;) {
     if (strcmp(serving->mode, "source") == 0) {
       n = send(fd, buffer, serving->bytes, MSG_NOSIGNAL);
       continue;
@@ -503,7 +528,7 @@ static int serve(const struct options *o) {
 int main(int argc, char **argv) {
   static const struct option names[] = {{"seconds", 1, NULL, 's'},     {"warmup", 1, NULL, 'w'},   {"bytes", 1, NULL, 'b'},
                                         {"connections", 1, NULL, 'c'}, {"source", 1, NULL, 'a'},   {"whole", 0, NULL, 'o'},
-                                        {"streams", 1, NULL, 'n'},     {NULL, 0, NULL, 0}};
+                                        {"streams", 1, NULL, 'n'},     {"wait", 0, NULL, 't'},     {NULL, 0, NULL, 0}};
   struct options o = {.seconds = 3, .warmup = 0.5, .bytes = WRITE_BYTES, .connections = 64};
   for (int name; (name = getopt_long(argc, argv, "", names, NULL)) != -1;) {
     if (name == 's') o.seconds = number_argument("--seconds", optarg, 0.01, 86400);
@@ -513,6 +538,7 @@ int main(int argc, char **argv) {
     else if (name == 'n') o.streams = (unsigned)number_argument("--streams", optarg, 1, STREAMS_MAX);
     else if (name == 'a') o.source = optarg;
     else if (name == 'o') o.whole = true;
+    else if (name == 't') o.wait = true;
     else usage();
   }
   if (argc - optind != 3) usage();

@@ -3,9 +3,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { copiesByPlace } from '../harness/copy-counts.ts'
-import { type Arm, type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer } from '../harness/peers.ts'
 import { PeerProcess } from '../harness/processes.ts'
 import {
@@ -22,8 +23,9 @@ import { type ExecRelay, RelayProcess, relaysIn, tuneRelayEnd } from './exec-rel
 
 const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 1 }
 const SERVER = '198.51.100.1'
-/** Ports of the servers. `brief` is a sink with a small buffer, which it fills for each connection. */
-const PORT = { sink: '5009', source: '5019', echo: '5007', brief: '5010' }
+const PORT = { sink: '5009', source: '5019', echo: '5007', brief: '5010', waiting: '5020' }
+/** `brief` is a sink with a small buffer, which it fills for each connection. `waiting` sends after a first byte. */
+const MODES: Record<string, string[]> = { brief: ['--bytes=64', 'sink'], waiting: ['--wait', 'source'] }
 const WEB_PORT = 5080
 const WEB_SERVER = `require('http').createServer((_, reply) => reply.end('hello')).listen(${WEB_PORT}, '${SERVER}', () => console.log('ready'))`
 /** The user's proxy and .curlrc must not take part. */
@@ -31,6 +33,10 @@ const CURL = ['curl', '-q', '-fsS', '--noproxy', '*', `http://${SERVER}:${WEB_PO
 /** Bound on the gateway's copies since its start. TCP's send queue may gather a short read behind data that waits. */
 const COPIED_BYTES_MAX = 4_096
 const UNTIL_STOPPED = '--seconds=86400'
+const BRIEFLY = { seconds: 0.01, warmupSeconds: 0 }
+const DOWNLOADS = 100
+/** Longest wait for the first byte of all downloads. A relay shares the processors with a server for each. */
+const BEGIN_MS = 60_000
 /** Unread downloads have filled their buffers when they move fewer bytes than this in that time. */
 const FILLED = { bytes: 1e6, ms: 300 }
 /** Time by which a stalled load may overrun. */
@@ -51,7 +57,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     const needsCurl = chosen.some(({ name }) => name === 'start')
     await buildPeers(options)
     for (const [name, port] of Object.entries(PORT)) {
-      const mode = name === 'brief' ? ['--bytes=64', 'sink'] : [name]
+      const mode = MODES[name] ?? [name]
       servers.push(new PeerProcess(host, 'tcp-load', [...mode, SERVER, port, UNTIL_STOPPED]))
     }
     if (needsCurl) servers.push(new PeerProcess(host, 'node', ['-e', WEB_SERVER]))
@@ -138,10 +144,10 @@ function scenarios(
     },
     {
       name: 'unread',
-      title: 'echoes of 64 KiB, alone and beside 100 downloads that are not read',
+      title: `echoes of 64 KiB, alone and beside ${DOWNLOADS} downloads that are not read`,
       keep: true,
       demands: [demand('slowdown', null, { atMost: 1.4 })],
-      arms: arms((inside, times) => unread(host, inside, times)),
+      arms: arms((inside, times, relay) => unread(host, inside, times, relay)),
     },
     {
       name: 'first',
@@ -242,25 +248,42 @@ async function untilFilled(host: PeerSite, { signal }: LoadTimes): Promise<void>
   }
 }
 
-async function unread(host: PeerSite, inside: PeerSite, times: LoadTimes): Promise<Figures> {
+/**
+ * All connections are opened before the downloads begin, because their servers can keep a relay off the processor for
+ * a second. The kernel then repeats a SYN, and pasta (2023) loops forever if it reads both copies together.
+ */
+async function unread(host: PeerSite, inside: PeerSite, times: LoadTimes, relay: string): Promise<Figures> {
   const args = ['pipeline', SERVER, PORT.echo, '--connections=1', '--bytes=65536']
-  const echo = async (): Promise<number> =>
-    (await runPeer(inside, 'tcp-load', args, times))['bytesPerSecond']! / 1e6
+  const megabytes = (result: Figures): number => result['bytesPerSecond']! / 1e6
+  const echo = new PeerProcess(inside, 'tcp-load', [
+    ...args,
+    '--wait',
+    `--seconds=${times.seconds}`,
+    `--warmup=${times.warmupSeconds}`,
+  ])
   const downloads = new PeerProcess(inside, 'tcp-load', [
     'hold',
     SERVER,
-    PORT.source,
-    '--connections=100',
+    PORT.waiting,
+    `--connections=${DOWNLOADS}`,
     UNTIL_STOPPED,
   ])
-  const alone = await echo()
+  const alone = megabytes(await runPeer(inside, 'tcp-load', args, times))
+  const stop = (): Promise<unknown> => Promise.all([echo.stop(), downloads.stop()])
+  times.signal?.addEventListener('abort', stop)
   try {
+    await echo.start()
     await downloads.start()
+    const { echoes: begun } = await downloads.ask(BEGIN_MS)
+    if (begun !== DOWNLOADS) throw new StackError('ERR_HOST', `only ${begun} of ${DOWNLOADS} downloads began`)
     await untilFilled(host, times)
-    const beside = await echo()
+    const beside = megabytes(await echo.ask(limitMsOf(times)))
+    // The other relays must also serve a new connection beside the downloads.
+    if (relay !== 'pasta') await runPeer(inside, 'tcp-load', args, { ...times, ...BRIEFLY })
     return { 'alone MB/s': alone, 'beside MB/s': beside, slowdown: alone / beside }
   } finally {
-    await downloads.stop()
+    times.signal?.removeEventListener('abort', stop)
+    await stop()
   }
 }
 

@@ -282,6 +282,21 @@ export class PeerProcess extends BenchProcess {
     this.ready()
   }
 
+  /**
+   * Sends SIGUSR1 to a peer that then works and reports.
+   * @returns its next line of JSON @throws StackError `ERR_HOST` if it fails or times out
+   */
+  async ask<T = Record<string, number>>(timeoutMs?: number): Promise<T> {
+    const { child, command } = this
+    if (child === null) throw new StackError('ERR_HOST', 'a process of the measurement was stopped')
+    // A peer writes each line at once.
+    const line = once(child.stdout!, 'data')
+    child.kill('SIGUSR1')
+    const reported = JSON.parse((await this.orEnd(line, timeoutMs))[0])
+    if (reported.error === undefined) return reported
+    throw new StackError('ERR_HOST', `${command}: ${reported.error}`)
+  }
+
   /** @returns the peer's last line of JSON, or null if it printed none */
   override async stop(): Promise<Record<string, unknown> | null> {
     await super.stop()

@@ -1,7 +1,5 @@
 /** A million connections at once: the memory that each takes when idle, and an echo on every one. */
 
-import { once } from 'node:events'
-import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { PORT_ECHO } from '../end/services.ts'
 import type { Arm } from '../harness/harness.ts'
@@ -28,18 +26,11 @@ interface Echoes {
   readonly worstMs: number
 }
 
-/** A load process. `start` opens its connections, and `stop` resets them. */
+/** A load process. `start` opens its connections, `ask` has each echo a byte, and `stop` resets them. */
 class Holder extends PeerProcess {
   constructor(place: PeerSite, source: string) {
     const options = [`--connections=${HELD_BY_ONE}`, `--source=${source}`, `--seconds=${LIFE_SECONDS}`]
     super(atEnd(place, 'near'), 'tcp-load', ['hold', FAR, String(PORT_ECHO), ...options])
-  }
-
-  /** Sends a byte on every connection, and waits for the echoes. */
-  async echo(): Promise<Echoes> {
-    const line = once(createInterface(this.child!.stdout!), 'line')
-    this.child!.kill('SIGUSR1')
-    return JSON.parse(String(await this.orEnd(line))) as Echoes
   }
 }
 
@@ -60,7 +51,7 @@ export function holdArm(site: BenchSite): Arm {
     }
     const empty = await node.heap('collected')
     const [, openSeconds] = await inTurn(holder => holder.start())
-    const [reports, echoSeconds] = await inTurn(holder => holder.echo())
+    const [reports, echoSeconds] = await inTurn(holder => holder.ask<Echoes>())
     await delay(IDLE_MS)
     const full = await node.heap('collected')
     const sum = (name: keyof Echoes): number => reports.reduce((all, each) => all + each[name], 0)
