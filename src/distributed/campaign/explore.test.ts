@@ -20,7 +20,7 @@ const jugs = (wanted: number): Model<Jugs> => ({
   problemOf: ([, large]) => (large === wanted ? `${wanted} litres` : null),
 })
 
-describe('sim/checkers: explore', () => {
+describe('campaign/explore', () => {
   it('finds one of the shortest runs to a problem', () => {
     expect(explore(jugs(4))).toMatchObject({
       problem: '4 litres',
