@@ -1,9 +1,7 @@
 /** The list of the plug-ins of the `putnext` command. Importing it gives them. No entry point of the library does. */
-import { signChangesWithTicket } from '../features/audit/ticket-signer.ts'
 import { distributedTools } from '../features/shared/cli/plugin.ts'
 import { toolPlugins } from '../tools/cli/plugin.ts'
 
-signChangesWithTicket()
 toolPlugins.give([
   distributedTools, // commands and benchmarks
 ])

@@ -11,13 +11,13 @@ import {
   peopleCommandXdr,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
-import { toPem } from '../../src/distributed/trust/certificates/pem.ts'
 import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
 import { tokenFor, userOfToken } from '../../src/features/store/service/etcd/tokens.ts'
 import { parseLogin } from '../../src/features/trust/service/authority/logins.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
+import { toPem } from '../../src/stack/base/text/pem.ts'
 import type { FuzzTarget } from './target.ts'
 
 const xdr = new XdrBytes()

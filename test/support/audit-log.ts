@@ -4,14 +4,14 @@ import { readIfThere } from '../../src/distributed/base/whole-file.ts'
 import { firstEntryOf } from '../../src/distributed/trust/audit/entry.ts'
 import { AuditLog, type AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
 import { RequestCheck } from '../../src/distributed/trust/audit/request-check.ts'
-import { signRequest } from '../../src/distributed/trust/audit/signed-request.ts'
-import { AuditSigner } from '../../src/distributed/trust/audit/signing.ts'
 import {
   type AuditReport,
   type AuditVerifyOptions,
   verifyAudit,
 } from '../../src/distributed/trust/audit/verify.ts'
 import { VirtualDisk } from '../../src/lab/sim/disk.ts'
+import { signRequest } from '../../src/node/control/signing/signed-request.ts'
+import { AuditSigner } from '../../src/node/control/signing/signing.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { Instant } from '../../src/stack/base/time.ts'
 import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
 import type { AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
-import { AuditSigner } from '../../src/distributed/trust/audit/signing.ts'
 import { parseCertificate } from '../../src/distributed/trust/certificates/certificate.ts'
 import {
   makeRevocationList,
   parseRevocationList,
 } from '../../src/distributed/trust/certificates/revocation-list.ts'
+import { AuditSigner } from '../../src/node/control/signing/signing.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'

@@ -6,10 +6,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import { storeV1Procedures } from '../../src/distributed/store/protocol/store-types.ts'
 import { AuditFiles } from '../../src/distributed/trust/audit/files.ts'
 import type { CertifiedKey } from '../../src/distributed/trust/credentials.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
-import { ControlClient } from '../../src/node/control/client.ts'
+import { ControlClient } from '../../src/entry/node.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
@@ -150,6 +152,18 @@ describe('audit log of a node', () => {
     await expect(client.openStream({ accept: 1 })).rejects.toThrow(refused)
     // Even a signed request opens no inspector, whose commands would have no signature.
     expect((await alice('node inspect n1 --port 0')).stderr).toContain('opens no inspector')
+  })
+
+  it("has the signature of a call that a user's program makes through the node", async () => {
+    await start('program', ', requireSigned: true')
+    const home = mkdtempSync(join(folder, 'ticket'))
+    writeFileSync(join(home, 'ticket.pem'), aliceTicket.key + aliceTicket.chain)
+    const client = new ControlClient(join(folder, 'n1.sock'), 60_000, { PUTNEXT_TICKET_DIR: home })
+    const { program, version, procedure, argument } = storeV1Procedures.revoke
+    const args = Buffer.from(new XdrBytes().encode(argument, 1n)).toString('base64')
+    await Array.fromAsync(client.rpc({ address: '127.0.0.1', port: 7379, program, version, procedure, args }))
+    await shown('program', 'person:alice (signed)  store.revoke')
+    await expectIntact('program')
   })
 
   it('has the signature of a command that names an address', async () => {

@@ -4,23 +4,31 @@ import type { IncomingMessage } from 'node:http'
 import { resolve } from 'node:path'
 import { serverAudits } from '../../distributed/rpc/call-audit.ts'
 import type { RpcContext } from '../../distributed/rpc/stub-types.ts'
-import { AuditLog } from '../../distributed/trust/audit/log.ts'
+import { type AuditHead, AuditLog } from '../../distributed/trust/audit/log.ts'
 import { RequestCheck } from '../../distributed/trust/audit/request-check.ts'
 import { identityOf, parseCertificates } from '../../distributed/trust/certificates/certificate.ts'
 import { CertificateError } from '../../distributed/trust/certificates/faults.ts'
 import type { Credentials } from '../../distributed/trust/credentials.ts'
+import { contentOf, controlAction } from '../../node/control/signing/control-actions.ts'
+import { SIGNATURE_HEADER } from '../../node/control/signing/control-signing.ts'
+import type { RequestTarget } from '../../node/control/signing/signed-request.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, type AuditAsker, networkAsker, setAudit } from '../../stack/transport/audit.ts'
 import { auditedService, codeOf } from './audited-service.ts'
-import { contentOf, controlAction } from './control-actions.ts'
-import { type AuditStatus, SIGNATURE_HEADER } from './control-signing.ts'
 import type { AuditConfig } from './options.ts'
+import { describeRpc } from './rpc-actions.ts'
 
 const LOCAL_USER: AuditAsker = { by: 'local', proof: 'local' }
 /** Shortest time between two warnings about signatures of calls, in ms. */
 const WARNING_PAUSE_MS = 60_000
+
+/** The answer to `GET /audit`. */
+export interface AuditStatus extends RequestTarget {
+  readonly requiresSigned: boolean
+  readonly head: AuditHead
+}
 
 export class NodeAudit {
   readonly log: AuditLog
@@ -76,7 +84,7 @@ export class NodeAudit {
    */
   async control<T>(request: IncomingMessage, body: string, run: () => T): Promise<Awaited<T>> {
     const call = { method: request.method!, target: request.url!, body }
-    const action = controlAction(call)
+    const action = controlAction(call, describeRpc)
     if (action === null) return await run()
     const asker = await this.askerOf(request, action, contentOf(call))
     const entry = await this.log.record(action, asker).catch(error => {

@@ -1,13 +1,11 @@
-/** Connects `ControlClient` to the user's ticket. Every command loads this file, so it imports the signing on demand. */
-import { setChangeSigner } from '../../node/control/change-signer.ts'
-import { existingTicketPaths } from '../trust/ticket/ticket-paths.ts'
+/** Lets a `ControlClient` sign calls to the store, jobs and the centre. Their protocols are imported on demand. */
 
-/** Makes this thread's clients sign their changes, if the user is logged in and the node keeps an audit log. */
+import type { RpcDescriberLoader } from '../../node/control/signing/control-actions.ts'
+import { setDefaultRpcDescriber } from '../../node/control/signing/default-describer.ts'
+
+export const loadRpcDescriber: RpcDescriberLoader = async () => (await import('./rpc-actions.ts')).describeRpc
+
+/** Makes the clients of users' programs sign such calls too. A client signs all other changes by itself. */
 export function signChangesWithTicket(): void {
-  setChangeSigner(async (client, env, call) => {
-    // Looked up for each request, since the ticket may change during a long command.
-    const place = existingTicketPaths(env)
-    if (place === null) return {}
-    return (await import('./control-signing.ts')).signedHeaders(client, place.ticket, call)
-  })
+  setDefaultRpcDescriber(loadRpcDescriber)
 }

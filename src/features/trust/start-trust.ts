@@ -9,12 +9,12 @@ import {
   type CredentialState,
   HeldCredentials,
 } from '../../distributed/trust/certificates/held-credentials.ts'
-import { isPem } from '../../distributed/trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../../distributed/trust/certificates/watched-files.ts'
 import { enableTrust, type TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { ServicesConfig } from '../../node/config/services.ts'
 import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { isPem } from '../../stack/base/text/pem.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

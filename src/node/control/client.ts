@@ -29,13 +29,15 @@ import type { CaptureRequest, InjectRequest, PlumbingRequest } from '../plumbing
 import type { IperfLine } from '../services/iperf/lines.ts'
 import type { TimelineEntry } from '../watch/entries.ts'
 import { BridgedStream, STREAM_PROTOCOL } from './bridged-stream.ts'
-import { signatureHeaders } from './change-signer.ts'
 import { DATAGRAMS_PROTOCOL } from './datagram-frames.ts'
 import type { BalancerStatus, FarmRequest } from './farm-messages.ts'
 import type { PingSummary } from './ping-statistics.ts'
 import type { IperfOptions, PingOptions, ServeOptions, TcpListenInput } from './requests.ts'
 import type { RpcCallLine, RpcOptions } from './rpc-messages.ts'
 import type { ServeLine } from './serve.ts'
+import type { ControlCall, RpcDescriberLoader } from './signing/control-actions.ts'
+import { loadDefaultRpcDescriber } from './signing/default-describer.ts'
+import { existingTicketPaths, type UserEnvironment } from './signing/ticket-paths.ts'
 import type { ListenLine } from './tcp.ts'
 
 /**
@@ -82,8 +84,7 @@ export interface RemoteWatch {
   askPlumbing(): Promise<void>
 }
 
-/** Environment variables, in the form of `process.env`. */
-export type UserEnvironment = Readonly<Record<string, string | undefined>>
+export type { UserEnvironment }
 
 /** The Unix socket through which programs in other processes attach to a node. */
 export interface ProgramPort {
@@ -107,6 +108,7 @@ export class ControlClient {
   private answeredMs = Number.NEGATIVE_INFINITY
   private mustCheckRelease = false
   private interrupt: AbortSignal | null = null
+  private loadDescriber = loadDefaultRpcDescriber
 
   /**
    * Creates a client for the control socket at `path`.
@@ -148,6 +150,12 @@ export class ControlClient {
    */
   interruptedBy(signal: AbortSignal): this {
     this.interrupt = signal
+    return this
+  }
+
+  /** Sets the code that describes the calls of {@link rpc} for their signatures. @internal */
+  describingRpc(load: RpcDescriberLoader): this {
+    this.loadDescriber = load
     return this
   }
 
@@ -476,11 +484,7 @@ export class ControlClient {
   ): Promise<{ socket: Duplex; headers: IncomingHttpHeaders }> {
     const search = new URLSearchParams()
     for (const [key, value] of Object.entries(query)) search.set(key, String(value))
-    const added = await signatureHeaders(this, this.env, {
-      method: 'GET',
-      target: `${path}?${search}`,
-      body: '',
-    })
+    const added = await this.signatureHeaders({ method: 'GET', target: `${path}?${search}`, body: '' })
     return new Promise((resolve, reject) => {
       const asked = request({
         ...NO_SERVER_NAME,
@@ -527,6 +531,15 @@ export class ControlClient {
     }
   }
 
+  /** Signs a request if the user is logged in and the node keeps an audit log. */
+  private async signatureHeaders(call: ControlCall): Promise<Record<string, string>> {
+    // Looked up for each request, since the ticket may change during a long command.
+    const paths = existingTicketPaths(this.env)
+    if (paths === null) return {}
+    const { signedHeaders } = await import('./signing/control-signing.ts')
+    return await signedHeaders(this, paths.ticket, call, this.loadDescriber)
+  }
+
   /** @throws StackError from the node; `ERR_NOT_FOUND` if no node is listening */
   private async send(
     method: string,
@@ -539,8 +552,7 @@ export class ControlClient {
       this.checkRelease((JSON.parse(await readResponseText(answer)) as NodeStatus).version)
     }
     const text = body === undefined ? '' : JSON.stringify(body)
-    const added =
-      method === 'POST' ? await signatureHeaders(this, this.env, { method, target: path, body: text }) : {}
+    const added = method === 'POST' ? await this.signatureHeaders({ method, target: path, body: text }) : {}
     return new Promise((resolve, reject) => {
       // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
       // node has already closed.

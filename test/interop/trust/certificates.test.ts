@@ -18,10 +18,10 @@ import {
 } from '../../../src/distributed/trust/certificates/files.ts'
 import { issueKey } from '../../../src/distributed/trust/certificates/issue.ts'
 import { newKey } from '../../../src/distributed/trust/certificates/keys.ts'
-import { toPem } from '../../../src/distributed/trust/certificates/pem.ts'
 import { makeRequest, parseRequest } from '../../../src/distributed/trust/certificates/request.ts'
 import { peerChainOf } from '../../../src/distributed/trust/tls/peer-chain.ts'
 import { HostRandom } from '../../../src/stack/base/host-random.ts'
+import { toPem } from '../../../src/stack/base/text/pem.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { derOf, TestAuthority } from '../../support/trust.ts'
 

@@ -1,13 +1,13 @@
 /** Signs a stack's audited calls to nodes that keep an audit log. */
 
+import { signRequest } from '../../../node/control/signing/signed-request.ts'
+import { AuditSigner } from '../../../node/control/signing/signing.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../../stack/transport/audit.ts'
 import { callSigners } from '../../rpc/call-audit.ts'
 import { identityOf, parseCertificates } from '../certificates/certificate.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import { actionOfBytes, type CallFinder, callFinder, type KnownCall } from './audited-calls.ts'
-import { signRequest } from './signed-request.ts'
-import { AuditSigner } from './signing.ts'
 import { STORE_CALLS } from './store-calls.ts'
 
 function actionOf(call: KnownCall, args: Uint8Array): AuditAction | null {

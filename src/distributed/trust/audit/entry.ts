@@ -4,8 +4,8 @@
  * Each file states which older files must still exist. A copy with Windows line endings can still be verified.
  */
 import { createHash } from 'node:crypto'
+import { isChain } from '../../../node/control/signing/signed-request.ts'
 import type { AuditAction, AuditProof, RequestSignature } from '../../../stack/transport/audit.ts'
-import { isChain } from './signed-request.ts'
 
 export const AUDIT_FORMAT = 1
 /** Largest size of one file, in bytes: its configured size, and one batch. */

@@ -1,4 +1,6 @@
 /** Writes a node's audit log. Entries that arrive during a write share the next one. */
+
+import { AuditSigner } from '../../../node/control/signing/signing.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { Audit, AuditAction, AuditAsker, RequestSignature } from '../../../stack/transport/audit.ts'
@@ -14,7 +16,6 @@ import {
   signedLine,
 } from './entry.ts'
 import { AuditFiles } from './files.ts'
-import { AuditSigner } from './signing.ts'
 
 /** Largest number of entries that wait for the disk. */
 const WAITING_MAX = 16_384

@@ -1,18 +1,18 @@
 /** A node's check of signed requests. Each is accepted once. */
 import type { KeyObject } from 'node:crypto'
-import { BoundedMap } from '../../../stack/base/bounded-map.ts'
-import { StackError } from '../../../stack/base/errors.ts'
-import type { AuditAction, AuditAsker } from '../../../stack/transport/audit.ts'
-import { parseCertificate } from '../certificates/certificate.ts'
-import type { Credentials } from '../credentials.ts'
 import {
   digestOf,
   parseSentSignature,
   REQUEST_AGE_MS_MAX,
   type RequestTarget,
   statementOf,
-} from './signed-request.ts'
-import { isSignatureOf } from './signing.ts'
+} from '../../../node/control/signing/signed-request.ts'
+import { isSignatureOf } from '../../../node/control/signing/signing.ts'
+import { BoundedMap } from '../../../stack/base/bounded-map.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { AuditAction, AuditAsker } from '../../../stack/transport/audit.ts'
+import { parseCertificate } from '../certificates/certificate.ts'
+import type { Credentials } from '../credentials.ts'
 
 /**
  * Largest number of signed requests within twice {@link REQUEST_AGE_MS_MAX}. Beyond it, the control port refuses them,

@@ -1,9 +1,9 @@
 /** The calls of the store that an audit log records. Reads, watches and renewals of leases are left out. */
 
+import { factsOf, writesOf } from '../../../node/control/signing/audit-details.ts'
 import type { AuditDetail } from '../../../stack/transport/audit.ts'
 import { readSeveral } from '../../store/protocol/several.ts'
 import { storeV1Procedures } from '../../store/protocol/store-types.ts'
-import { factsOf, writesOf } from './audit-details.ts'
 import { type AuditRule, auditedCalls } from './audited-calls.ts'
 
 /** Fields of the store's requests that hold no value, cookie or password. */

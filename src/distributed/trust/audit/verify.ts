@@ -1,4 +1,7 @@
 /** Verifies a copy of an audit log with nothing but the root certificate, and names the first entry that is wrong. */
+
+import { REQUEST_AGE_MS_MAX, statementOf } from '../../../node/control/signing/signed-request.ts'
+import { isSignatureOf } from '../../../node/control/signing/signing.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuditProof } from '../../../stack/transport/audit.ts'
 import { type Certificate, identityOf, parseCertificate } from '../certificates/certificate.ts'
@@ -18,8 +21,6 @@ import {
   wholeLength,
 } from './entry.ts'
 import { revokedFromMs } from './revoked.ts'
-import { REQUEST_AGE_MS_MAX, statementOf } from './signed-request.ts'
-import { isSignatureOf } from './signing.ts'
 
 export interface AuditCopyFile {
   /** The file's name, without its folder. */

@@ -4,11 +4,11 @@ import { createHash, type KeyObject } from 'node:crypto'
 import * as x509 from '@peculiar/asn1-x509'
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { pemBlocks, toPem } from '../../../stack/base/text/pem.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import { DerFault, decode, decodeWhole, encode, extensionIn, keyFromInfo, serialText } from './der.ts'
 import { isAcceptedKey } from './keys.ts'
 import { type AlternativeNames, type DistinguishedName, readAlternativeNames, readName } from './names.ts'
-import { pemBlocks, toPem } from './pem.ts'
 import { isSignedBy, type SignedBytes, signedBytes } from './signature.ts'
 
 export const CERTIFICATE_BYTES_MAX = 32 * 1024

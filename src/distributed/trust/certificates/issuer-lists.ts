@@ -2,8 +2,9 @@
  * The revocation lists that a holder keeps of one issuer. A Putnext authority never takes a revocation back, so a number
  * that came from a wrong clock is no reason to ignore one: a list with a lower number adds to the newest list.
  */
+
+import { toPem } from '../../../stack/base/text/pem.ts'
 import { type Certificate, certificatesPem } from './certificate.ts'
-import { toPem } from './pem.ts'
 import { holdersOf, type Revocation, type RevocationList } from './revocation-list.ts'
 
 /** Most lists that are kept beside the newest. Those with the lowest numbers are dropped. */

@@ -1,7 +1,7 @@
 /** Private and public keys: making, reading and judging them. */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { StackError } from '../../../stack/base/errors.ts'
-import { pemBlocks } from './pem.ts'
+import { pemBlocks } from '../../../stack/base/text/pem.ts'
 
 /** Every TLS program accepts P-256. Ed25519 signatures have a fixed length, so a simulation repeats with them. */
 export type NewKeyType = 'p256' | 'ed25519'

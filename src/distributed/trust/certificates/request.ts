@@ -3,6 +3,7 @@ import type { KeyObject } from 'node:crypto'
 import { Attributes, CertificationRequest, CertificationRequestInfo } from '@peculiar/asn1-csr'
 import { Attribute, Extensions, id_ce_subjectAltName, SubjectAlternativeName } from '@peculiar/asn1-x509'
 import { StackError } from '../../../stack/base/errors.ts'
+import { pemBlocks } from '../../../stack/base/text/pem.ts'
 import { CERTIFICATE_BYTES_MAX } from './certificate.ts'
 import {
   arrayBufferOf,
@@ -22,7 +23,6 @@ import {
   readAlternativeNames,
   readName,
 } from './names.ts'
-import { pemBlocks } from './pem.ts'
 import { isSignedBy, signedBytes, signerOf } from './signature.ts'
 
 /** RFC 2985 §5.4.2. */

@@ -2,6 +2,7 @@
 
 import * as x509 from '@peculiar/asn1-x509'
 import { StackError } from '../../../stack/base/errors.ts'
+import { pemBlocks } from '../../../stack/base/text/pem.ts'
 import type { Certificate } from './certificate.ts'
 import {
   DerFault,
@@ -22,7 +23,6 @@ import {
   readAlternativeNames,
   readName,
 } from './names.ts'
-import { pemBlocks } from './pem.ts'
 import { isSignedBy, type SignedBytes, signedBytes, signerOf } from './signature.ts'
 
 /** Room for about 20,000 entries. */

@@ -2,6 +2,7 @@
 
 import { statSync } from 'node:fs'
 import type { StackError } from '../../../stack/base/errors.ts'
+import { isPem } from '../../../stack/base/text/pem.ts'
 import { timeText } from '../../../stack/base/text/timestamp.ts'
 import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -11,7 +12,6 @@ import { checkUse, trustedPath, validityError } from './chain.ts'
 import { applyRevocationFile, type CredentialFiles, readCertificates, readKeyHolder } from './files.ts'
 import { HeldCredentials } from './held-credentials.ts'
 import { certifiedKeyOf } from './issue.ts'
-import { isPem } from './pem.ts'
 
 /** Polling also notices swapped symbolic links and files on NFS, which inotify misses. */
 export const FILE_POLL_SECONDS = 2

@@ -27,7 +27,7 @@ import type { AuditProof } from '../../../stack/transport/audit.ts'
 import type { CommandRun, Invocation } from '../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
-import type { AuditStatus } from '../control-signing.ts'
+import type { AuditStatus } from '../node-audit.ts'
 
 const HEAD_BYTES_MAX = 8 * 1024 * 1024
 /** Number of entries between two chances for Ctrl-C. */

@@ -8,6 +8,7 @@ import { ServerWithoutTls } from '../../../distributed/rpc/channel/tls-refusals.
 import { RpcError } from '../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../distributed/rpc/stub-types.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
+import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { userOfClient } from '../../../stack/host/local-user.ts'
 import { relay } from '../../../stack/socket/relay.ts'
@@ -16,7 +17,6 @@ import { dialNode, rpcQuery } from '../../../tools/cli/remote/dial.ts'
 import { findHost } from '../../../tools/cli/remote/host-port.ts'
 import { CALL_MS, type NodeService, throughNode } from '../../shared/cli/remote/node-calls.ts'
 import { throughKernel } from '../../shared/cli/remote/store-address.ts'
-import { existingTicketPaths } from '../../trust/ticket/ticket-paths.ts'
 
 const LOOPBACK = '127.0.0.1'
 

@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
 import { peerChainOf } from '../../../distributed/trust/tls/peer-chain.ts'
+import type { TicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
 import { isLocalhost } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { KeptRevocations, readTicket } from '../../trust/ticket/ticket.ts'
-import type { TicketPaths } from '../../trust/ticket/ticket-paths.ts'
 
 interface ExpectedServer {
   readonly address: string

@@ -1,6 +1,6 @@
 /** The sessions of a node: starts them, finds them by name, and keeps its serial devices open. */
 import { randomBytes } from 'node:crypto'
-import { shortText } from '../../../distributed/trust/audit/audit-details.ts'
+import { shortText } from '../../../node/control/signing/audit-details.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { StackError } from '../../../stack/base/errors.ts'

@@ -13,6 +13,7 @@ import type { Output } from '../../../tools/cli/output.ts'
 import { chooseAddress } from '../../../tools/cli/remote/dial.ts'
 import { calledName } from '../../../tools/cli/remote/host-port.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
+import { loadRpcDescriber } from '../../audit/ticket-signer.ts'
 import { useTicket } from '../../trust/ticket/use-ticket.ts'
 import { type CallMaker, type RpcCallsRequest, rpcCalls } from '../rpc-calls.ts'
 
@@ -35,6 +36,7 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
   }
   if (name !== undefined) {
     const client = new ControlClient(resolveNode(name, host.env), undefined, host.env)
+    client.describingRpc(loadRpcDescriber)
     return helpful(`--node ${name}`, async (request, report) => {
       for await (const line of client.rpc(request, signal)) report(line)
     })

@@ -1,11 +1,11 @@
 /** Calls the authority at which a person last logged in. */
 import { readFileSync } from 'node:fs'
 import * as v from 'valibot'
+import type { TicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { machineSockets } from '../../../node/network/machine-sockets.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { authorityUrl } from '../service/authority/client/remote-authority.ts'
-import type { TicketPaths } from './ticket-paths.ts'
 
 /** Longest wait for the authority in commands that also work without it, in ms. */
 const ASK_MS = 5_000

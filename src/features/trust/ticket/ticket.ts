@@ -13,12 +13,12 @@ import { HeldCredentials } from '../../../distributed/trust/certificates/held-cr
 import { certifiedKeyOf } from '../../../distributed/trust/certificates/issue.ts'
 import { isSamePair } from '../../../distributed/trust/certificates/keys.ts'
 import { enableTrust } from '../../../distributed/trust/tls/enable.ts'
+import type { TicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import { knownCall } from '../../audit/calls.ts'
-import type { TicketPaths } from './ticket-paths.ts'
 
 export interface CheckedTicket {
   readonly identity: PeerIdentity

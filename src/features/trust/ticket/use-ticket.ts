@@ -1,7 +1,7 @@
 /** Lets commands call with the user's ticket. The code for TLS is loaded only if there is one. */
 import type { UserEnvironment } from '../../../node/control/client.ts'
+import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { existingTicketPaths } from './ticket-paths.ts'
 
 /**
  * Makes a command's own stack call with the user's ticket, if there is one. It then never falls back to plain text,

@@ -1,7 +1,7 @@
 /** The calls of a centre that an audit log records. */
 
-import { factsOf, shortText } from '../../../../distributed/trust/audit/audit-details.ts'
 import { auditedCalls } from '../../../../distributed/trust/audit/audited-calls.ts'
+import { factsOf, shortText } from '../../../../node/control/signing/audit-details.ts'
 import type { AuditDetail } from '../../../../stack/transport/audit.ts'
 import { type CommandCall, commandsV1Procedures } from './centre-types.ts'
 import { refusedReply } from './replies.ts'

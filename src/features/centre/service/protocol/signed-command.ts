@@ -1,6 +1,6 @@
 /** A person's signature over a command to a centre. An approval needs it, whether or not the centre keeps an audit log. */
 import { createHash } from 'node:crypto'
-import type { RequestTarget } from '../../../../distributed/trust/audit/signed-request.ts'
+import type { RequestTarget } from '../../../../node/control/signing/signed-request.ts'
 import type { AuditAction } from '../../../../stack/transport/audit.ts'
 
 /** Any centre may be the active one. No node has this name, so the signature is valid for no other request. */

@@ -1,7 +1,7 @@
 /** The calls of jobs that an audit log records. Reads and the transfer of files are left out. */
 
-import { shortText } from '../../../../distributed/trust/audit/audit-details.ts'
 import { auditedCalls } from '../../../../distributed/trust/audit/audited-calls.ts'
+import { shortText } from '../../../../node/control/signing/audit-details.ts'
 import type { StackError } from '../../../../stack/base/errors.ts'
 import type { AuditDetail } from '../../../../stack/transport/audit.ts'
 import { jobsV1Procedures, type Order, type Submitted } from './jobs-types.ts'

@@ -9,6 +9,7 @@ import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../stack/base/errors.ts'
 import { chooseAddress } from '../../../../tools/cli/remote/dial.ts'
 import { calledName } from '../../../../tools/cli/remote/host-port.ts'
+import { loadRpcDescriber } from '../../../audit/ticket-signer.ts'
 
 /** The node's own address, as seen from its stack. */
 const HERE = '127.0.0.1'
@@ -35,6 +36,7 @@ export interface NodeService {
 export function throughNode(control: ControlClient, service: NodeService, signal: AbortSignal): RpcCaller {
   // Lift the listener limit, because each pending call adds a listener.
   setMaxListeners(0, signal)
+  control.describingRpc(loadRpcDescriber)
   const xdr = new XdrBytes()
   return {
     call: async ({ program, version, procedure, argument, result, name }, value) => {

@@ -12,8 +12,8 @@ import { checkUse, trustedPath, validityError } from '../../../../distributed/tr
 import { encode } from '../../../../distributed/trust/certificates/der.ts'
 import { CertificateError } from '../../../../distributed/trust/certificates/faults.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
-import { pemBlocks } from '../../../../distributed/trust/certificates/pem.ts'
 import { resolveNode } from '../../../../node/base/find-node.ts'
+import { pemBlocks } from '../../../../stack/base/text/pem.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 
 export interface ChainVerdict {

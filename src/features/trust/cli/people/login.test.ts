@@ -12,10 +12,10 @@ import { TestAuthority } from '../../../../../test/support/trust.ts'
 import { until } from '../../../../../test/support/until.ts'
 import { parseCertificates } from '../../../../distributed/trust/certificates/certificate.ts'
 import { certifiedKeyOf } from '../../../../distributed/trust/certificates/issue.ts'
-import { toPem } from '../../../../distributed/trust/certificates/pem.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
 import { checkNodeConfig } from '../../../../node/config/config.ts'
 import { Node } from '../../../../node/node.ts'
+import { toPem } from '../../../../stack/base/text/pem.ts'
 import { missingProgram, titled } from '../../../../stack/host/testing/requirements.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-login-'))

@@ -12,6 +12,11 @@ import { HeldCredentials } from '../../../../distributed/trust/certificates/held
 import { certifiedKeyOf } from '../../../../distributed/trust/certificates/issue.ts'
 import { enableTrust } from '../../../../distributed/trust/tls/enable.ts'
 import { RefusedAsRevoked } from '../../../../distributed/trust/tls/errors.ts'
+import {
+  existingTicketPaths,
+  type TicketPaths,
+  ticketPaths,
+} from '../../../../node/control/signing/ticket-paths.ts'
 import { hasCause, StackError } from '../../../../stack/base/errors.ts'
 import { forShell } from '../../../../stack/base/text/shell.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
@@ -26,7 +31,6 @@ import { logIn, loginServer } from '../../service/authority/client/login.ts'
 import { authorityUrl, RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
 import { askAuthority, lastLogin, onSockets } from '../../ticket/last-login.ts'
 import { type CheckedTicket, KeptRevocations, readTicket } from '../../ticket/ticket.ts'
-import { existingTicketPaths, type TicketPaths, ticketPaths } from '../../ticket/ticket-paths.ts'
 import { readPassword, readPasswordChange } from './password.ts'
 
 const groupsText = (groups: readonly string[]): string => groups.join(', ') || 'none'

@@ -11,6 +11,7 @@ import {
   type PasswordHash,
   type StoreV1Client,
 } from '../../../../distributed/store/protocol/store-types.ts'
+import { existingTicketPaths } from '../../../../node/control/signing/ticket-paths.ts'
 import { HostRandom } from '../../../../stack/base/host-random.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
@@ -20,7 +21,6 @@ import { keyText, storeApi } from '../../../shared/cli/remote/node-store.ts'
 import { storeAddresses } from '../../../shared/cli/remote/store-address.ts'
 import type { NodeAccess } from '../../access.ts'
 import { hashPassword, scryptOnThread } from '../../service/people/passwords.ts'
-import { existingTicketPaths } from '../../ticket/ticket-paths.ts'
 import { readNewPassword } from './password.ts'
 
 /** Hashes on this machine, so that the store never sees the password. */

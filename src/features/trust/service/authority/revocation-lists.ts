@@ -7,7 +7,6 @@ import { createHash } from 'node:crypto'
 import { certificatesPem, parseCertificates } from '../../../../distributed/trust/certificates/certificate.ts'
 import type { KeyHolder } from '../../../../distributed/trust/certificates/issue.ts'
 import { isOlderList } from '../../../../distributed/trust/certificates/issuer-lists.ts'
-import { toPem } from '../../../../distributed/trust/certificates/pem.ts'
 import {
   isListOf,
   makeRevocationList,
@@ -15,6 +14,7 @@ import {
   type Revocation,
   type RevocationList,
 } from '../../../../distributed/trust/certificates/revocation-list.ts'
+import { toPem } from '../../../../stack/base/text/pem.ts'
 import { listedTimeOf } from './last-certificate.ts'
 import type { AuthorityRecords } from './records.ts'
 

@@ -13,7 +13,6 @@ import {
 import { trustedPath, validityError } from '../../../../distributed/trust/certificates/chain.ts'
 import { readKeyHolder } from '../../../../distributed/trust/certificates/files.ts'
 import { DAY_MS, type KeyHolder } from '../../../../distributed/trust/certificates/issue.ts'
-import { isPem } from '../../../../distributed/trust/certificates/pem.ts'
 import { TlsTrust } from '../../../../distributed/trust/tls/enable.ts'
 import type { ServiceContext } from '../../../../node/services/declaration.ts'
 import {
@@ -26,6 +25,7 @@ import {
 import { KERNEL_ADDRESS } from '../../../../node/services/kernel-options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { callGuarded } from '../../../../stack/base/rethrow.ts'
+import { isPem } from '../../../../stack/base/text/pem.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'

@@ -1,7 +1,9 @@
 /** The folder of a person's ticket. Commands load the code for TLS and for signatures only if it has one. */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import type { UserEnvironment } from '../../../node/control/client.ts'
+
+/** Environment variables, in the form of `process.env`. */
+export type UserEnvironment = Readonly<Record<string, string | undefined>>
 
 export interface TicketPaths {
   /** The private key, the ticket and the authority's certificate: one file, so that a login replaces all at once. */

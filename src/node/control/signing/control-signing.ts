@@ -1,16 +1,14 @@
 /** The signatures on requests to the control port of a node that keeps an audit log. */
 
-import type { AuditHead } from '../../distributed/trust/audit/log.ts'
-import type { RequestTarget } from '../../distributed/trust/audit/signed-request.ts'
-import type { ControlCall, SigningClient } from '../../node/control/change-signer.ts'
-import { StackError } from '../../stack/base/errors.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { ControlCall, RpcDescriberLoader } from './control-actions.ts'
+import type { RequestTarget } from './signed-request.ts'
 
 export const SIGNATURE_HEADER = 'putnext-signature'
 
-/** The answer to `GET /audit`. */
-export interface AuditStatus extends RequestTarget {
-  readonly requiresSigned: boolean
-  readonly head: AuditHead
+/** The client whose request is signed. It asks the node what a signature must cover. */
+interface SigningClient {
+  json<T>(method: string, path: string): Promise<T>
 }
 
 /** Time for which a node without an audit log is not asked again, in ms. */
@@ -26,15 +24,16 @@ export async function signedHeaders(
   client: SigningClient,
   ticket: string,
   call: ControlCall,
+  loadDescriber: RpcDescriberLoader,
 ): Promise<Record<string, string>> {
   if (performance.now() - (unauditedSince.get(client) ?? Number.NEGATIVE_INFINITY) < UNAUDITED_MS) return {}
-  const status = await client.json<AuditStatus>('GET', '/audit').catch(error => {
+  const status = await client.json<RequestTarget>('GET', '/audit').catch(error => {
     if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
     unauditedSince.set(client, performance.now())
     return null
   })
   if (status === null) return {}
   const { signControlCall } = await import('./control-signer.ts')
-  const signature = signControlCall(ticket, status, call)
+  const signature = signControlCall(ticket, status, call, await loadDescriber())
   return signature === null ? {} : { [SIGNATURE_HEADER]: signature }
 }

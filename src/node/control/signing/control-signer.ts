@@ -1,11 +1,10 @@
 /** Signs a command's requests to a node that keeps an audit log. */
 
-import { type RequestTarget, signRequest } from '../../distributed/trust/audit/signed-request.ts'
-import { AuditSigner } from '../../distributed/trust/audit/signing.ts'
-import type { ControlCall } from '../../node/control/change-signer.ts'
-import { StackError } from '../../stack/base/errors.ts'
-import { readTextFile } from '../../stack/host/file/text-file.ts'
-import { contentOf, controlAction } from './control-actions.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { readTextFile } from '../../../stack/host/file/text-file.ts'
+import { type ControlCall, contentOf, controlAction, type RpcDescriber } from './control-actions.ts'
+import { type RequestTarget, signRequest } from './signed-request.ts'
+import { AuditSigner } from './signing.ts'
 
 export function signerIn(ticket: string): AuditSigner {
   try {
@@ -27,7 +26,12 @@ export function signerIn(ticket: string): AuditSigner {
  * @param ticket - path of the file with the user's key and certificate
  * @returns the value of the signature's header; null if the request needs none
  */
-export function signControlCall(ticket: string, target: RequestTarget, call: ControlCall): string | null {
-  const action = controlAction(call)
+export function signControlCall(
+  ticket: string,
+  target: RequestTarget,
+  call: ControlCall,
+  describeRpc: RpcDescriber,
+): string | null {
+  const action = controlAction(call, describeRpc)
   return action === null ? null : signRequest(signerIn(ticket), target, action, contentOf(call), Date.now())
 }

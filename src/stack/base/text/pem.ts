@@ -1,5 +1,5 @@
 /** PEM, the text form of keys and certificates (RFC 7468). */
-import { StackError } from '../../../stack/base/errors.ts'
+import { StackError } from '../errors.ts'
 
 export interface PemBlock {
   /** The words after BEGIN, as `CERTIFICATE`. */

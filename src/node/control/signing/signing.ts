@@ -1,7 +1,6 @@
 /** Signatures of the audit log, made with the key of a certificate. */
 import { createPrivateKey, type KeyObject, sign, verify } from 'node:crypto'
-import { pemBlocks } from '../certificates/pem.ts'
-import type { CertifiedKey } from '../credentials.ts'
+import { pemBlocks } from '../../../stack/base/text/pem.ts'
 
 /** Each kind of signed text begins with its own words, so that no signature is valid as another kind, or in TLS. */
 type SignedKind = 'entry' | 'request'
@@ -11,13 +10,19 @@ const bytesOf = (kind: SignedKind, text: string): Buffer => Buffer.from(`putnext
 /** EdDSA has a hash of its own. */
 const hashFor = (key: KeyObject): string | null => (key.asymmetricKeyType?.startsWith('ed') ? null : 'sha256')
 
+/** A private key and its certificates, as PEM. */
+interface SigningKey {
+  readonly key: string
+  readonly chain: string
+}
+
 export class AuditSigner {
-  readonly own: CertifiedKey
+  readonly own: SigningKey
   /** The signer's certificate, then its authorities: DER in Base64. */
   readonly chain: readonly string[]
   private readonly key: KeyObject
 
-  constructor(own: CertifiedKey) {
+  constructor(own: SigningKey) {
     this.own = own
     this.key = createPrivateKey(own.key)
     this.chain = pemBlocks(own.chain, 'the certificate')
