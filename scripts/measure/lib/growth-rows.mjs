@@ -1,4 +1,5 @@
 // The rows of scripts/measure/time-growth.mjs. Each fills one table to a size, and returns the operation to time.
+// The larger size is near the table's limit, but at most 100,000. The smaller one is usually a tenth of it.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'

@@ -1,4 +1,9 @@
-/** Turns a kernel's frames into the messages that modules get in a stack, and back. */
+/**
+ * Turns a kernel's frames into the messages that modules get in a stack, and back.
+ *
+ * Modules see IP packets with up to two VLAN tags. IP in another encapsulation, such as MPLS or PPPoE, is dropped, so that
+ * it cannot bypass a module.
+ */
 import { putU16 } from '../../stack/base/bytes.ts'
 import { isTagType, TAG_BYTES, TAGS_MAX } from '../../stack/base/vlan.ts'
 import {

@@ -1,4 +1,10 @@
-/** The options that make a service listen on the kernel's sockets instead of the node's. */
+/**
+ * The options that make a service listen on the kernel's sockets instead of the node's.
+ *
+ * A store, a centre and a state machine listen on the node's stack as well. With an `address` other than 0.0.0.0 or ::,
+ * they keep to the node's own 127.0.0.1 there. Members call each other over links, so a member with links cannot have
+ * such an address. `nfs` does not register with the node's rpcbind, so its clients need its port.
+ */
 
 import * as v from 'valibot'
 import type { NodeOutline, OptionProblem } from './declaration.ts'

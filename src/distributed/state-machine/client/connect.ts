@@ -32,7 +32,8 @@ const CONNECT_OPTIONS = ['members', 'port', ...CALL_OPTIONS]
 export interface StateMachineConnectOptions {
   /**
    * Names or addresses of some members, each perhaps with a port. The client learns the others from them. Default: the
-   * members that the node's file lists for this machine, or else the hosts that have the machine's name.
+   * members that the node's file lists for this machine, or else the hosts that have the machine's name. Set it outside
+   * a lab, because DNS might answer that name with another group.
    */
   readonly members?: readonly string[]
   /** Port of the members that are listed without one. Default: 7386. */

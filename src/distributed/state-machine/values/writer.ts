@@ -1,4 +1,8 @@
-/** Writes plain values as CBOR. Whatever would not be read back the same is refused, with its path. */
+/**
+ * Writes plain values as CBOR. Whatever would not be read back the same is refused, with its path.
+ * Unlike V8's serializer, CBOR keeps a member's files independent of the version of Node.js. Of an object, only the
+ * enumerable properties with string keys are written.
+ */
 import { assert } from '../../../stack/base/assert.ts'
 import { DEPTH_MAX } from '../limits.ts'
 import * as cbor from './cbor.ts'

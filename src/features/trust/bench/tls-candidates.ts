@@ -76,7 +76,10 @@ export function stackCandidate(runtime: Runtime, trust: Trust): TlsCandidate {
   }
 }
 
-/** With the same certificates, cipher and options as ours, and one context for all connections. */
+/**
+ * With the same certificates, cipher and options as ours, and one context for all connections. Node verifies the peer's
+ * chain in each handshake, whereas Putnext remembers the chains that it has verified.
+ */
 export function nodeCandidate({ key, chain, roots }: TlsIdentity): TlsCandidate {
   const options = { key, cert: chain, ca: roots, ciphers: SUITES, secureOptions: OPENSSL_OPTIONS }
   const secureContext = tls.createSecureContext(options)

@@ -100,7 +100,8 @@ export interface ServerDescription {
   readonly keepAlive?: { readonly idle: number; readonly interval: number; readonly count: number }
   /**
    * True if the server forks a process for each client, and commits with `fdatasync`. The work of these processes then
-   * overlaps, and its commits and starts can take virtual time.
+   * overlaps, and its commits and starts can take virtual time. A commit that syncs nothing, as in an unlogged table,
+   * takes none, so it races only with statements that begin at the same instant.
    *
    * Do not set it for a server with threads, whose runs would not repeat. During `startMs`, the child processes wait in
    * `fsync` while the main process answers clients.

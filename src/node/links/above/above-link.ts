@@ -1,4 +1,10 @@
-/** Makes the programs in the namespace of a TUN link programs of the node: they have its addresses and its ports. */
+/**
+ * Makes the programs in the namespace of a TUN link programs of the node: they have its addresses and its ports.
+ *
+ * The stack answers pings, and both sides get broadcasts and multicasts. Programs send from the same address as the stack
+ * would, and see the MTU of the outgoing link. With several processors and a filter, the first thread handles all their
+ * packets.
+ */
 import { LinkControl } from '../../../stack/host/netlink/links.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import { getSysctl, setSysctl } from '../../../stack/host/sysctl.ts'

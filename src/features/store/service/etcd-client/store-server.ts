@@ -1,4 +1,9 @@
-/** Serves an etcd cluster as the store of a node: clients of that store need no knowledge of etcd. */
+/**
+ * Serves an etcd cluster as the store of a node: clients of that store need no knowledge of etcd.
+ *
+ * The node starts even if no member of etcd answers, and uses only the cluster that answered first. A lease, or a change
+ * without effect, can take a revision.
+ */
 
 import { within } from '../../../../distributed/base/again.ts'
 import { RpcServer, type SocketHost } from '../../../../distributed/rpc/index.ts'
