@@ -15,8 +15,8 @@ const warned = WARNINGS.map(signal => once(process, signal).then(() => shellExit
 
 async function run(settings: AgentSettings): Promise<number> {
   if (settings.addresses === undefined) return await runConfined(compiledFile('lab/agent.js'), settings)
-  await import('./with-plugins.ts')
-  await (await import('../lab/machines/agent.ts')).runAgent(settings)
+  const { FEATURES } = await import('./features.ts')
+  await (await import('../lab/machines/agent.ts')).runAgent(FEATURES, settings)
   return 0
 }
 

@@ -4,12 +4,11 @@
  * with its options as the only argument.
  */
 
-import { fileFrames, placeOfFrame } from '../stack/base/stack-trace.ts'
-import { withPlace } from '../stack/base/user-code.ts'
-import './with-plugins.ts'
 import * as kernelNet from 'node:net'
 import { VERSION } from '../node/base/version.ts'
 import { StackError } from '../stack/base/errors.ts'
+import { fileFrames, placeOfFrame } from '../stack/base/stack-trace.ts'
+import { withPlace } from '../stack/base/user-code.ts'
 import { makeSharedMemory } from '../stack/host/shared-memory.ts'
 import { loadShim } from '../stack/host/shim.ts'
 import { IpcPort } from '../stack/ipc/node/port.ts'
@@ -32,6 +31,7 @@ import { drain } from '../tools/bench/harness/arrival.ts'
 import { flight } from '../tools/bench/harness/loads.ts'
 import { answerQuestions } from '../tools/bench/harness/questions.ts'
 import { openCalls, serveCalls } from '../tools/bench/http/calls.ts'
+import { FEATURES } from './features.ts'
 
 /** Memory size of a stack that other processes map. */
 const SHARED_BYTES = 64 * 1024 * 1024
@@ -41,7 +41,7 @@ const options = JSON.parse(process.argv[2]!) as EndOptions
 const arm =
   options.arm === undefined
     ? null
-    : await (await import('../tools/bench/copies/arm-file.ts')).loadArm(options.arm)
+    : await (await import('../tools/bench/copies/arm-file.ts')).loadArm(FEATURES, options.arm)
 const workloads = new Map<string, WorkProgram>()
 /** A stack goes on after a module has thrown. Its figures would be wrong, so every answer then fails. */
 const { promise: failure, reject: fail } = Promise.withResolvers<never>()
@@ -58,10 +58,13 @@ function onEvent({ name, text }: StackEvent): void {
 
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
   if (given === undefined) return null
-  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [], onEvent })
+  if (port === undefined) return openStack({ ...given, features: FEATURES, pushes: arm?.link ?? [], onEvent })
   // Same setup as `putnext node run --ipc`.
   const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
-  const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))
+  const opened = await openStack(
+    { ...given, features: FEATURES },
+    memory === null ? undefined : new Arena({ memory: memory.bytes }),
+  )
   const { loop, runtime } = opened
   const { shim, arenaId, pollers } = loop
   const node = { name: 'bench', version: VERSION, runtime, shim, arenaId, pollers, run: () => loop.run() }

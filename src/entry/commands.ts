@@ -1,6 +1,10 @@
 /** All commands at once, for the manual and for tests. The command itself loads fewer: see `programFor`. */
-import './tool-plugins.ts'
-import './with-plugins.ts'
 import { wholeProgram } from '../tools/cli/core-commands.ts'
+import { FEATURES } from './features.ts'
 
-export const { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS } = await wholeProgram()
+export const {
+  commands: COMMANDS,
+  groups: GROUPS,
+  topics: TOPICS,
+  internal: INTERNAL_COMMANDS,
+} = await wholeProgram(FEATURES)

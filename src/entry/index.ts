@@ -1,10 +1,7 @@
 /// <reference types="node" preserve="true" />
 /** `putnext` re-exports the most used classes and functions of the other entry points. */
 
-import './with-plugins.ts'
-
 export { NodeLoop } from '../node/loop/loop.ts'
-export { Node } from '../node/node.ts'
 export { AssertionError } from '../stack/base/assert.ts'
 export type { ReadonlyBytes } from '../stack/base/checksum.ts'
 export type { Counters } from '../stack/base/counters.ts'
@@ -67,3 +64,4 @@ export {
 export { Arena } from '../stack/streams/mblk/arena.ts'
 export type { DriverInfo, ModuleInfo } from '../stack/streams/module.ts'
 export { Stream } from '../stack/streams/stream.ts'
+export { Node } from './node-class.ts'

@@ -1,7 +1,7 @@
 /** The launcher of a lab on several machines. With a lab's name as its argument, it cleans up after a killed one. */
-import './with-plugins.ts'
 import { cleanUpAfterLauncher, runLauncher } from '../lab/machines/launcher-life.ts'
+import { FEATURES } from './features.ts'
 
 const [lab] = process.argv.slice(2)
-await (lab === undefined ? runLauncher() : cleanUpAfterLauncher(lab))
+await (lab === undefined ? runLauncher(FEATURES) : cleanUpAfterLauncher(FEATURES, lab))
 process.exit()

@@ -5,37 +5,31 @@
  * docs/reference/node-config.md.
  */
 
-import './with-plugins.ts'
-
 export { EventLog, type NodeEvent } from '../node/base/event-log.ts'
 export type { FailedModule, FailureChoice } from '../node/base/failed-module.ts'
 export { programPortPath } from '../node/base/find-node.ts'
 export type { ListeningPort } from '../node/base/listening-port.ts'
 export { controlSocketPath, stateDirectory } from '../node/base/state-dir.ts'
 export { VERSION } from '../node/base/version.ts'
-export {
-  checkNodeConfig,
-  type DeviceLinkConfig,
-  type EthernetLinkConfig,
-  type LinkConfig,
-  type LocalFile,
-  type NodeConfig,
-  type NodeConfigInput,
-  type OwnLinkConfig,
-  parseNodeConfig,
-  type RouteConfig,
-  readNodeConfig,
-  type TapLinkConfig,
-  type TunLinkConfig,
-  type WireLinkConfig,
+export type {
+  DeviceLinkConfig,
+  EthernetLinkConfig,
+  LinkConfig,
+  LocalFile,
+  NodeConfig,
+  NodeConfigInput,
+  OwnLinkConfig,
+  RouteConfig,
+  TapLinkConfig,
+  TunLinkConfig,
+  WireLinkConfig,
 } from '../node/config/config.ts'
 export { ConfigError, type ConfigProblem } from '../node/config/yaml-reader.ts'
-export {
-  ControlClient,
-  type PlumbingView,
-  type ProgramPort,
-  type RemoteWatch,
-  type UserEnvironment,
+export type {
+  PlumbingView,
+  ProgramPort,
+  RemoteWatch,
+  UserEnvironment,
 } from '../node/control/client.ts'
 export { type ControlOptions, ControlPort } from '../node/control/control.ts'
 export { Wires } from '../node/links/wires.ts'
@@ -54,16 +48,17 @@ export type {
   StreamListener,
   StreamOptions,
 } from '../node/network/network.ts'
-export {
-  type CloseReport,
-  type CreationListener,
-  type LinkStatus,
-  Node,
-  type NodeOptions,
-  type NodeStatus,
+export type {
+  CloseReport,
+  LinkStatus,
+  NodeOptions,
+  NodeStatus,
 } from '../node/node.ts'
 export type { InstanceView, QueueView, StreamView } from '../node/plumbing/plumbing.ts'
 export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
 export type { OwnService, OwnServiceContext } from '../node/services/own/start.ts'
 export type { Deviation, DeviationKind, LinkLateness, ProcessStall, Verdict } from '../stack/base/verdict.ts'
 export { makeStateDirectory } from '../stack/host/socket-file.ts'
+export { ControlClient } from './control-client.ts'
+export { type CreationListener, Node } from './node-class.ts'
+export { checkNodeConfig, parseNodeConfig, readNodeConfig } from './node-config.ts'

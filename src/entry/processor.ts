@@ -1,4 +1,5 @@
 /** The program of a further processor's thread. */
-import './with-plugins.ts'
+import { runProcessor } from '../node/process/thread.ts'
+import { FEATURES } from './features.ts'
 
-await import('../node/process/thread.ts')
+runProcessor(FEATURES)

@@ -1,5 +1,4 @@
 /** The process for `routing: shortest`. Its arguments are the lab's name and the state directory. */
-import './with-plugins.ts'
 import { setTimeout as delay } from 'node:timers/promises'
 import { NamespaceRouter } from '../lab/netns/router.ts'
 import { RunningLab } from '../lab/netns/running-lab.ts'
@@ -7,6 +6,7 @@ import { readSummary } from '../lab/state/journal.ts'
 import { LabDirectory } from '../lab/state/lab-directory.ts'
 import { isAlive } from '../lab/state/marks.ts'
 import { loadShim } from '../stack/host/shim.ts'
+import { FEATURES } from './features.ts'
 
 const [name = '', state] = process.argv.slice(2)
 
@@ -18,6 +18,6 @@ function isComingUp(): boolean {
 // With a handler, the signal cannot end the process while only some kernels have their new routes.
 process.on('SIGTERM', () => process.exit())
 while (isComingUp()) await delay(50)
-new NamespaceRouter(new RunningLab(name, loadShim(), state), text =>
+new NamespaceRouter(new RunningLab(FEATURES, name, loadShim(), state), text =>
   process.stderr.write(`${text}\n`),
 ).start()

@@ -5,7 +5,6 @@
 import { setMaxListeners } from 'node:events'
 import { createReadStream, fstatSync } from 'node:fs'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
-import './tool-plugins.ts'
 import { anyAborted } from '../stack/base/abort.ts'
 import { Interruption, interruptionOf } from '../stack/host/process/interruption.ts'
 import { claimProcess, reportStalls } from '../stack/host/process/own-process.ts'
@@ -88,8 +87,7 @@ const host: CommandHost = {
   stdout: process.stdout,
   stderr: process.stderr,
   env: process.env,
-  loadPlugins: () => import('./with-plugins.ts'),
-  loadNodePlugins: () => import('./with-node-plugins.ts'),
+  features: async () => (await import('./features.ts')).FEATURES,
   beginDaemon,
   yieldToProgram() {
     hasYielded = true
@@ -121,7 +119,7 @@ async function runCommand(argv: readonly string[]): Promise<number> {
   const { signal } = controller
   const onHost = process.env['PUTNEXT_OWN_RUN'] ? await import('../tools/cli/from-kernel-host.ts') : null
   const again = onHost?.runWithState(argv, signal)
-  if (!again) return await runCli(await programFor(argv), argv, host, signal)
+  if (!again) return await runCli(await programFor(argv, host), argv, host, signal)
   return await again.catch(error => (error instanceof Interruption ? error.exitCode : Promise.reject(error)))
 }
 

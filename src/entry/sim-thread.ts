@@ -1,5 +1,4 @@
 /** The program of a thread that checks or simulates one lab after the other, as `lab up` does. */
-import './with-plugins.ts'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { checkOwnOptions } from '../lab/inspect/own-options.ts'
 import { renewArenas } from '../lab/sim/arenas.ts'
@@ -11,6 +10,7 @@ import { FreshCode } from '../tools/sweep/fresh-code.ts'
 import type { FlowReports } from '../tools/sweep/rows.ts'
 import { type SimThreadAnswer, type SimThreadRequest, STALE_EXIT_CODE } from '../tools/sweep/sim-runner.ts'
 import { watchInputs } from '../tools/sweep/watch-inputs.ts'
+import { FEATURES } from './features.ts'
 
 const { file, directory, inputs } = workerData as { file: string; directory: string; inputs: MessagePort }
 let hasUnknownInputs = false
@@ -21,16 +21,15 @@ const forgetInputs = watchInputs(directory, input => {
 const code = new FreshCode(() => process.exit(STALE_EXIT_CODE))
 
 async function check(topology: Topology): Promise<string[]> {
-  // Imported here, so that a thread that only simulates starts without them.
-  await import('./tool-plugins.ts')
+  // Imported here, so that a thread that only simulates starts without it.
   const { tryLab } = await import('../tools/cli/lab/sweep-trial.ts')
-  return await tryLab(file, topology)
+  return await tryLab(FEATURES, file, topology)
 }
 
 async function simulate(topology: Topology): Promise<FlowReports> {
   // The check calls a user's queue, which may change the variables of its file.
-  await checkOwnOptions(file, topology)
-  const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(topology)
+  await checkOwnOptions(FEATURES, file, topology)
+  const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(FEATURES, topology)
   return { iperf, traffic, flows, total, links, verdict, trace }
 }
 

@@ -6,11 +6,9 @@
  * A `Session` executes a TCP script one line at a time: see docs/guides/scripting-tcp.md.
  */
 
-import './with-plugins.ts'
-
 export { VirtualMachine } from '../lab/sim/machine.ts'
 export { COMMANDS } from '../lab/sim/script/commands.ts'
 export { Session } from '../lab/sim/script/session.ts'
-export { startLab } from '../lab/sim/start-lab.ts'
 export type { PacketListener } from '../lab/sim/trace.ts'
-export { World, type WorldOptions } from '../lab/sim/world.ts'
+export type { WorldOptions } from '../lab/sim/world.ts'
+export { startLab, World } from './world.ts'

@@ -4,11 +4,11 @@
  * `redis` and `prepareServer` add real servers to a simulation: see docs/guides/simulate.md#real-servers.
  */
 
-import './with-plugins.ts'
 import { outlineOf } from '../lab/inspect/outline.ts'
 import { type PrepareServer, serverPreparer } from '../lab/simulate/server/prepare.ts'
 import { type Simulate, simulator } from '../lab/simulate/simulate.ts'
 import { entryLines, headerLine } from '../tools/timeline/recording.ts'
+import { LIBRARY_FEATURES } from './node-class.ts'
 
 export type { HostEnd } from '../lab/simulate/ending.ts'
 export type { SimFaultEffect } from '../lab/simulate/fault-effects.ts'
@@ -21,7 +21,7 @@ export { redis } from '../lab/simulate/server/redis.ts'
 export type { Sim, SimHost, SimServer } from '../lab/simulate/sim.ts'
 export type { SeedResult } from '../lab/simulate/simulate.ts'
 
-const encode: Parameters<typeof simulator>[0] = (topology, entries) =>
+const encode: Parameters<typeof simulator>[1] = (topology, entries) =>
   headerLine(outlineOf(topology)) + entryLines(entries)
 
 /**
@@ -56,7 +56,7 @@ const encode: Parameters<typeof simulator>[0] = (topology, entries) =>
  * 3600000
  * ```
  */
-export const simulate: Simulate = simulator(encode)
+export const simulate: Simulate = simulator(LIBRARY_FEATURES, encode)
 
 /**
  * Prepares a real server's data once, for use in many tests. It runs one simulation, whose function must return a host
@@ -70,4 +70,4 @@ export const simulate: Simulate = simulator(encode)
  *   sends `SHUTDOWN SAVE` as each user in `settings`, and reports an error if none may save.
  * - A process can prepare at most 100 sets of data. They are removed when it exits.
  */
-export const prepareServer: PrepareServer = serverPreparer(encode)
+export const prepareServer: PrepareServer = serverPreparer(LIBRARY_FEATURES, encode)

@@ -1,5 +1,4 @@
 /** The worker thread of `trial-import.ts`. The time limit starts when the thread posts `importing`. */
-import './with-plugins.ts'
 import { parentPort, workerData } from 'node:worker_threads'
 import { importFile } from '../node/modules/module-loader.ts'
 

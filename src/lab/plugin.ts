@@ -7,9 +7,9 @@ import type { EventLog } from '../node/base/event-log.ts'
 import type { NodeConfig } from '../node/config/config.ts'
 import type { KeySet, NodeConfigInput } from '../node/config/schema.ts'
 import type { ControlClient } from '../node/control/client.ts'
-import { givenPlugins } from '../node/given-plugins.ts'
+import { type Features, hooksOf } from '../node/features.ts'
 import type { CloseReport, Node, NodeOptions } from '../node/node.ts'
-import type { NodePlugin } from '../node/plugin.ts'
+import type { NodeFeature } from '../node/plugin.ts'
 import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player } from './player/player.ts'
@@ -19,7 +19,7 @@ import type { LabInput } from './topology/schema.ts'
 import type { LabAction, LabEvent, LabMode, LabNode, Topology } from './topology/topology.ts'
 
 /** A plug-in of nodes and labs. */
-export interface LabPlugin extends NodePlugin, LabHooks {}
+export interface LabFeature extends NodeFeature, LabHooks {}
 
 /** @typeParam Input - a lab file with the plug-in's own keys, which are optional */
 export interface LabHooks<Input extends LabInput = LabInput> {
@@ -67,7 +67,7 @@ export interface LabHooks<Input extends LabInput = LabInput> {
   // Taking the lab down
 
   /** A node's rank in the order of shutdown, lowest first; 2 by default. A node that needs others to end ranks low. */
-  endingTurn?(node: Omit<LabNode, 'dependsOn'>): 0 | 1 | 2
+  endingTurn?(node: Omit<LabNode, 'dependsOn'>, features: Features): 0 | 1 | 2
   /** Mode `netns`: time that a node's services need to stop, in ms. The node is killed that much later. */
   graceMs?(node: Omit<LabNode, 'dependsOn'>): number
 }
@@ -84,6 +84,7 @@ export interface LabNodeKeys extends KeySet {
 
 /** A lab file while it is read. */
 export interface LabReading<Input extends LabInput = LabInput> {
+  readonly features: Features
   readonly input: Input
   readonly mode: LabMode
   /** Base for the paths in the file. */
@@ -102,17 +103,17 @@ export interface LabCertifier {
   /** Returns true if the node gets a certificate, so that its services ask callers for theirs. */
   certifies(node: LabNode): boolean
   /** Mode `netns`: called before each start of a stack or a kernel host, and when the lab changes around it. */
-  inNamespace(node: LabNode, topology: Topology, files: CertifierFiles): Promise<NodeKeys>
+  inNamespace(features: Features, node: LabNode, topology: Topology, files: CertifierFiles): Promise<NodeKeys>
   /** A lab on several machines: called once where it is started. Each machine gets a copy of the folder `files.trust`. */
-  beforeMachines(topology: Topology, files: CertifierFiles): Promise<void>
+  beforeMachines(features: Features, topology: Topology, files: CertifierFiles): Promise<void>
   /** Modes `inproc` and `sim`: called before the first node starts. @param virtualMs - time of day in a simulation */
-  inProcess(topology: Topology, virtualMs?: () => number): Promise<InprocCertifier>
+  inProcess(features: Features, topology: Topology, virtualMs?: () => number): Promise<InprocCertifier>
 }
 
-export const labPlugins = (): readonly LabPlugin[] => givenPlugins()
+export const labHooks = (features: Features): readonly LabFeature[] => hooksOf(features)
 
-export const labCertifier = (): LabCertifier | undefined =>
-  labPlugins().find(({ certifier }) => certifier !== undefined)?.certifier
+export const labCertifier = (features: Features): LabCertifier | undefined =>
+  labHooks(features).find(({ certifier }) => certifier !== undefined)?.certifier
 
 /** The paths in a lab's directory that the certifier uses. A node's files are removed with the node. */
 export interface CertifierFiles {
@@ -124,8 +125,6 @@ export interface CertifierFiles {
 }
 
 export interface InprocCertifier {
-  /** Properties for the `InprocLab`, whose type the plug-in extends. */
-  readonly members: object
   /** Called before each start of a node. */
   keysOf(node: LabNode, home: NodeHome): NodeKeys
   /** Called when a lab that other commands can find is up. */
@@ -152,9 +151,10 @@ export interface LabSupervision {
 export type LoadSupervisor = () => Promise<new (place: SupervisorContext) => Supervisor>
 
 /** Called for each life of a node. It may return a function, which is called before that life ends. */
-export type LifeListener = (node: Node) => Promise<(() => Promise<void>) | undefined> | undefined
+export type LifeListener<Made = Node> = (node: Made) => Promise<(() => Promise<void>) | undefined> | undefined
 
 export interface SupervisorContext {
+  readonly features: Features
   /** The supervisor's own machine, which outlasts the node's lives. */
   readonly machine: Machine
   readonly disk: Disk

@@ -1,8 +1,7 @@
 /** A node refuses the settings that cannot act on it. */
 import { expect, it, onTestFinished } from 'vitest'
-import { checkNodeConfig, parseNodeConfig } from './config/config.ts'
+import { checkNodeConfig, Node, parseNodeConfig } from '../entry/node.ts'
 import { Wires } from './links/wires.ts'
-import { Node } from './node.ts'
 
 const LINK = { name: 'eth0', driver: 'wire', wire: 'w', ethernet: true }
 const configWith = (keys: object) => checkNodeConfig({ version: 1, name: 'n', control: false, ...keys })

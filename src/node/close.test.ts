@@ -1,8 +1,7 @@
 import { once } from 'node:events'
 import { expect, it } from 'vitest'
+import { checkNodeConfig, Node } from '../entry/node.ts'
 import { connect, createServer } from '../stack/socket/net/net.ts'
-import { checkNodeConfig } from './config/config.ts'
-import { Node } from './node.ts'
 
 it('a node that closes gives its open sockets no error', async () => {
   const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))

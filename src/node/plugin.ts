@@ -5,8 +5,8 @@
 import type { SigningHooks } from './base/code-source.ts'
 import type { ConfigHooks, NodeConfig } from './config/schema.ts'
 import type { ControlHooks } from './control/control-plugin.ts'
+import { type Feature, type Features, hooksOf } from './features.ts'
 import type { GatewayHooks } from './gateway/mocks/mock-root.ts'
-import { givenPlugins, type Plugin } from './given-plugins.ts'
 import type { ModuleHooks } from './modules/builtin-modules.ts'
 import type { Node } from './node.ts'
 import type { DryRunHooks } from './process/dry-run.ts'
@@ -17,8 +17,8 @@ import type { RunningHooks } from './running/hooks.ts'
 import type { DeclarationHooks } from './services/hooks.ts'
 import type { AgentHooks, LifeHooks } from './steps.ts'
 
-export interface NodePlugin
-  extends Plugin,
+export interface NodeFeature
+  extends Feature,
     SigningHooks,
     DeclarationHooks,
     ConfigHooks,
@@ -42,7 +42,7 @@ export interface NodeAgent extends AgentHooks<Node> {
   loadSupervisor(): Promise<RunNode>
 }
 
-export const nodePlugins = (): readonly NodePlugin[] => givenPlugins()
+export const nodeHooks = (features: Features): readonly NodeFeature[] => hooksOf(features)
 
-export const agentOf = (config: NodeConfig): NodeAgent | undefined =>
-  nodePlugins().find(({ agent }) => agent?.manages(config))?.agent
+export const agentOf = (features: Features, config: NodeConfig): NodeAgent | undefined =>
+  nodeHooks(features).find(({ agent }) => agent?.manages(config))?.agent

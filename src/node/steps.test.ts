@@ -1,22 +1,16 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { checkNodeConfig } from './config/config.ts'
 import { Node } from './node.ts'
-import { type NodePlugin, nodePlugins } from './plugin.ts'
-import { addMembers } from './steps.ts'
+import type { NodeFeature } from './plugin.ts'
 
-/** Adds plug-ins after those that all tests have, until the test ends. */
-function alsoGive(...plugins: NodePlugin[]): void {
-  const given = nodePlugins() as NodePlugin[]
-  given.push(...plugins)
-  onTestFinished(() => void given.splice(-plugins.length))
-}
-
-const start = (name = 'n1'): Promise<Node> =>
-  Node.start(checkNodeConfig({ version: 1, name, services: { echo: true } }), { shim: null })
+const start = (features: readonly NodeFeature[], name = 'n1'): Promise<Node> =>
+  Node.open(features, checkNodeConfig(features, { version: 1, name, services: { echo: true } }), {
+    shim: null,
+  })
 
 const echoOf = ({ services }: Node): string => ('services' in services.counters ? ', echo runs' : '')
 
-function noting(name: string, notes: string[]): NodePlugin {
+function noting(name: string, notes: string[]): NodeFeature {
   return {
     name,
     beforeServices: async node =>
@@ -26,7 +20,7 @@ function noting(name: string, notes: string[]): NodePlugin {
   }
 }
 
-const idleAgent: NonNullable<NodePlugin['agent']> = {
+const idleAgent: NonNullable<NodeFeature['agent']> = {
   joinSupervisor: async () => null,
   manages: ({ name }) => name === 'n1',
   loadSupervisor: () => Promise.reject(new Error('only `node run` loads a supervisor')),
@@ -37,15 +31,15 @@ const idleAgent: NonNullable<NodePlugin['agent']> = {
   ending() {},
 }
 
-it('calls the hooks in the order of the life, and each hook in the order of the plug-ins', async () => {
+it('calls the hooks in the order of the life, and each hook in the order of the features', async () => {
   const notes: string[] = []
   const agent = {
     ...idleAgent,
     started: (node: Node) => notes.push(`started${echoOf(node)}`),
     ending: (node: Node) => notes.push(`ending${echoOf(node)}`),
   }
-  alsoGive(noting('a', notes), { ...noting('b', notes), agent })
-  await (await start()).close()
+  const features: NodeFeature[] = [noting('a', notes), { ...noting('b', notes), agent }]
+  await (await start(features)).close()
   expect(notes).toEqual([
     'beforeServices a',
     'beforeServices b',
@@ -60,19 +54,21 @@ it('calls the hooks in the order of the life, and each hook in the order of the 
 
 it('lets an agent put off the services of its nodes, and of no others', async () => {
   let startServices = async (): Promise<void> => {}
-  alsoGive({
-    name: 'late',
-    agent: {
-      ...idleAgent,
-      async insteadOfServices(_, given) {
-        startServices = given.startServices
+  const features: NodeFeature[] = [
+    {
+      name: 'late',
+      agent: {
+        ...idleAgent,
+        async insteadOfServices(_, given) {
+          startServices = given.startServices
+        },
+        serving: () => startServices(),
       },
-      serving: () => startServices(),
     },
-  })
-  await using other = await start('n2')
+  ]
+  await using other = await start(features, 'n2')
   expect(other.services.counters).toHaveProperty('services')
-  await using node = await start()
+  await using node = await start(features)
   expect(node.services.counters).toEqual({})
   await node.serving()
   expect(node.services.counters).toHaveProperty('services')
@@ -80,23 +76,18 @@ it('lets an agent put off the services of its nodes, and of no others', async ()
 
 it('closes the node if a step fails', async () => {
   const notes: string[] = []
-  alsoGive({ name: 'a', beforeServices: () => Promise.reject(new Error('no')) }, noting('b', notes))
-  await expect(start()).rejects.toThrow('no')
+  const features: NodeFeature[] = [
+    { name: 'a', beforeServices: () => Promise.reject(new Error('no')) },
+    noting('b', notes),
+  ]
+  await expect(start(features)).rejects.toThrow('no')
   expect(notes).toEqual(['servicesClosed b, true'])
 })
 
-it('adds the members of a plug-in, and refuses one that a node has', () => {
-  const loud: NodePlugin = {
-    name: 'loud',
-    members: {
-      get name(): string {
-        return this.config.name.toUpperCase()
-      },
-    },
-  }
-  alsoGive(loud)
-  const prototype = {}
-  addMembers(prototype)
-  expect(Object.create(prototype, { config: { value: { name: 'n1' } } }).name).toBe('N1')
-  expect(() => addMembers({ name: 'n1' })).toThrow('the plug-in loud adds the member name, which a node has')
+it('makes a node of the class that a feature names, and of its own class in another list', async () => {
+  class Loud extends Node {}
+  const loud = { name: 'loud', nodeClass: Loud }
+  await using one = await start([loud])
+  await using other = await start([], 'n2')
+  expect([one.constructor, other.constructor]).toEqual([Loud, Node])
 })

@@ -5,7 +5,7 @@
 
 import type { Machine } from '../stack/machine/machine.ts'
 import type { NodeConfig } from './config/schema.ts'
-import { type HookWork, type Plugin, whenGiven } from './given-plugins.ts'
+import type { HookWork } from './features.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { ConfiguredParts } from './running/apply-settings.ts'
 import type { MetricFamily } from './status/metrics.ts'
@@ -21,8 +21,6 @@ export interface StartContext extends ConfiguredParts {
 }
 
 export interface LifeHooks<Host> {
-  /** The documented members of `Node`, for users' programs. Only `node-members.ts` has this hook: a plug-in keeps its own state. */
-  readonly members?: Partial<Host> & ThisType<Host>
   /** Runs on the first processor when filter, links and routes are there. If it fails, the node does not start. */
   beforeServices?(node: Host, start: StartContext): HookWork
   /** Runs on the first processor after the services or their agent, and before programs in other processes can connect. */
@@ -61,16 +59,4 @@ export function* stepsOf<Hooks>(
     const work = step(plugin)
     if (work !== undefined) yield work
   }
-}
-
-/** Adds the members of the plug-ins, as soon as these are given. */
-export function addMembers(prototype: object): void {
-  whenGiven((plugins: readonly (Plugin & LifeHooks<object>)[]) => {
-    for (const plugin of plugins)
-      for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(plugin.members ?? {}))) {
-        if (name in prototype)
-          throw new Error(`the plug-in ${plugin.name} adds the member ${name}, which a node has`)
-        Object.defineProperty(prototype, name, { ...member, enumerable: false })
-      }
-  })
 }

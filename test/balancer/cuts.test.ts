@@ -1,6 +1,6 @@
 /** A connection that a balancer cuts is reset: it neither looks complete, nor hangs. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'

@@ -1,6 +1,6 @@
 /** A backend on another continent, in virtual time. */
 import { expect, it } from 'vitest'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
+import { startLab } from '../../src/entry/sim.ts'
 import { Caller, ECHO } from './farm-world.ts'
 
 const VIRTUAL = '10.5.0.100'

@@ -1,11 +1,13 @@
 /** A farm in virtual time whose servers have the service echo. */
 
+import type { Node } from '../../src/entry/node.ts'
+import { LIBRARY_FEATURES } from '../../src/entry/node-class.ts'
+import type { WorldOptions } from '../../src/entry/sim.ts'
 import {
   FarmWorld as Ethernet,
   serverAddress,
   VIRTUAL,
 } from '../../src/features/balancer/bench/farm-world.ts'
-import type { Node } from '../../src/node/node.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
@@ -15,7 +17,11 @@ export { serverAddress, VIRTUAL }
 /** What clients ask: echo. */
 export const ECHO = 7
 
-export class FarmWorld extends Ethernet {
+export class FarmWorld extends Ethernet<Node> {
+  constructor(options?: WorldOptions) {
+    super(LIBRARY_FEATURES, options)
+  }
+
   /** A server of echo, which has the virtual address too if it answers by itself. */
   addServer(number: number, mode: 'direct' | 'nat'): Promise<Node> {
     return this.add(`s${number}`, serverAddress(number), {

@@ -1,7 +1,7 @@
 // @module-tag heavy
 import { describe, expect, it } from 'vitest'
+import type { World } from '../../src/entry/sim.ts'
 import type { Registration } from '../../src/features/naming/service/registration.ts'
-import type { World } from '../../src/lab/sim/world.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { Caller, ECHO, FarmWorld, Sender, serverAddress, VIRTUAL } from './farm-world.ts'
 import { ok, WEB, WebClient, WebServer } from './http-servers.ts'

@@ -1,5 +1,5 @@
 /** Small servers and clients of HTTP/1 for virtual time, where `node:http` cannot run. */
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { VIRTUAL } from './farm-world.ts'

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
 import type { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'

@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
 import { entryKey } from '../../src/distributed/store/protocol/queue.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import type { Node } from '../../src/node/node.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 import { Caller, ECHO, FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 
 const KEEPER = '10.0.0.210'
@@ -206,7 +206,9 @@ nodes:
 links: [client -- front, b1 -- front, b2 -- front, b1 -- back, b2 -- back, server -- back, keeper -- back]
 events: [at 0s: stop b2, at 4s: start b2, ${events}]
 `
-    return Simulation.start(parseLab('pair.yaml', text.replace(/at \d+s: [^,\]]+/g, '{ $& }')), { say() {} })
+    return startSimulation(parseLab('pair.yaml', text.replace(/at \d+s: [^,\]]+/g, '{ $& }')), {
+      say() {},
+    })
   }
 
   it.each([

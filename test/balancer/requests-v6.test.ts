@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { RpcClient, type RpcProcedure, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { FarmWorld, serverAddress } from './farm-world.ts'
 import { ok, WEB, WebClient, WebServer } from './http-servers.ts'
 

@@ -9,7 +9,7 @@ import {
   rpcHandler,
 } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 
 const PROGRAM = 0x2000_0778

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { run } from '../../src/tools/bench/copies/copies.ts'
 import { WORKLOADS } from '../../src/tools/bench/copies/copies-steps.ts'
@@ -42,7 +43,7 @@ const WORK_PLAN = {
 describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a process', reason), () => {
   it('measures the arms, checks their bytes, and copies nothing where there are chains', async () => {
     const said: string[] = []
-    const result = await run({
+    const result = await run(FEATURES, {
       inproc: true,
       quick: true,
       rounds: 1,
@@ -76,11 +77,13 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
 
   it('--extra-copy measures two arms, for as long as --seconds says, and claims nothing else', async () => {
     const plan = { firstWarmupSeconds: 0.05 }
-    const result = await run({ inproc: true, extraCopy: true, rounds: 1, seconds: 0.1, plan })
+    const result = await run(FEATURES, { inproc: true, extraCopy: true, rounds: 1, seconds: 0.1, plan })
     expect(result.arms.map(({ id }) => id)).toEqual(['g', 'h'])
     expect(result).toMatchObject({ seconds: 0.1, workloads: [], crossover: null, moduleSlope: null })
     expect(openingOf(result)).toHaveLength(1)
-    await expect(run({ extraCopy: true, module: 'mine.mjs' })).rejects.toThrow('only two built-in variants')
+    await expect(run(FEATURES, { extraCopy: true, module: 'mine.mjs' })).rejects.toThrow(
+      'only two built-in variants',
+    )
   })
 
   describe("with a module of one's own", () => {
@@ -101,7 +104,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
          const put = (q, mp) => ${put}
          export default { name: 'own', hiwat: 65536, lowat: 16384, open: () => ({}), close: () => {}, ${procedures} }`,
       )
-      return run({ inproc: true, quick: true, rounds: 1, plan: PLAN, module })
+      return run(FEATURES, { inproc: true, quick: true, rounds: 1, plan: PLAN, module })
     }
 
     it('measures it beside the stack without it, and nothing else', async () => {
@@ -129,7 +132,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
          export default { name: 'own', hiwat: 9, lowat: 1, open() {}, close() {}, read: { put }, write: { put: putnext } }`,
       )
       const plan = { ...WORK_PLAN, workloads: WORKLOADS.filter(({ name }) => name === 'parse-1') }
-      const { counted } = await run({ inproc: true, rounds: 1, plan, module })
+      const { counted } = await run(FEATURES, { inproc: true, rounds: 1, plan, module })
       expect(counted).toMatchObject([
         { arm: 'g', perByte: expect.closeTo(0, 1), gaps: [] },
         { arm: 'own', perByte: expect.closeTo(1, 0.7), gaps: [] },
@@ -163,7 +166,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
          export default { version: 1, name: 'flips', modules: { connection: [flip] } }`,
       )
       const plan = { ...WORK_PLAN, workloads: WORKLOADS.filter(one => one.name === name) }
-      await expect(run({ inproc, rounds: 1, only: [], arms: [path], plan })).rejects.toThrow(
+      await expect(run(FEATURES, { inproc, rounds: 1, only: [], arms: [path], plan })).rejects.toThrow(
         /"flips".*(relay|parse): other bytes/,
       )
     })
@@ -178,7 +181,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
 
   it("counts the copies of every workload, in the example's arm and in Linux's", async () => {
     const only = ['g', 'read-write', 'kernel', 'sendfile', 'splice', 'zerocopy', 'uring'] as const
-    const result = await run({
+    const result = await run(FEATURES, {
       inproc: true,
       rounds: 1,
       only,
@@ -211,7 +214,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
 
   it('ends when it is aborted, and leaves no process behind', async () => {
     const controller = new AbortController()
-    const running = run({
+    const running = run(FEATURES, {
       inproc: true,
       rounds: 1,
       only: ['g'],

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { EXPERIMENTS, isKnown, verdictOf } from '../../scripts/measure/ns3/experiments.mjs'
 import { ordersOf } from '../../scripts/measure/ns3/orders.mjs'
-import { parseLab, readLab } from '../../src/lab/file/lab-file.ts'
+import { parseLab, readLab } from '../../src/entry/lab.ts'
 
 const FLOW = { from: 'a', to: 'b', startMs: 1.5, sizeBytes: null }
 

@@ -1,8 +1,9 @@
 /** The rule of docs/reference/errors.md, "Exceptions in your callbacks", as a table of cases. */
 import { expect, it } from 'vitest'
-import { World, type WorldOptions } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
+import type { WorldOptions } from '../../src/lab/sim/world.ts'
 import { ProcessErrors } from '../support/uncaught.ts'
 
 export const BUG = 'a bug in a callback'

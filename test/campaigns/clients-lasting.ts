@@ -1,5 +1,5 @@
 /** The faults of the clients' campaign that last: the world settles with other delays, wrong clocks, or a lost link. */
-import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
+import type { InprocLab } from '../../src/entry/lab.ts'
 import {
   chance,
   clockStep,

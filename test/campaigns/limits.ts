@@ -1,12 +1,12 @@
 /** Runs a planned lab in virtual time, and judges the explanation of each flow by trying the remedies. */
-import '../../src/entry/with-plugins.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+
+import { parseLab } from '../../src/entry/lab.ts'
 import { outlineOf } from '../../src/lab/inspect/outline.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { ConnectionEntry, Outline, RateQueueEntry } from '../../src/node/watch/entries.ts'
 import { limitOf, type TcpLimit } from '../../src/node/watch/tcp-limit.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 import {
   around,
   CAUSES,
@@ -110,7 +110,7 @@ export type Sample = ConnectionEntry | RateQueueEntry
 
 /** @param samples - gets those of the measured time; without it the lab is not watched @returns each flow's bytes */
 export async function runLab(lab: PlannedLab, samples?: Sample[]): Promise<number[]> {
-  const simulation = await Simulation.start(topologyOf(lab), { say: () => {}, isSilent: true })
+  const simulation = await startSimulation(topologyOf(lab), { say: () => {}, isSilent: true })
   const { world } = simulation
   const transfers = lab.flows.map(plan => new Transfer(simulation, plan))
   const hasTicks = lab.flows.some(({ writes, reads }) => writes + reads > 0)

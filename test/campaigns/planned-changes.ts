@@ -1,6 +1,8 @@
 /** Central changes of services, and the check that each restarts the services that were announced, and no others. */
+
+import { FEATURES } from '../../src/entry/features.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
-import type { Node } from '../../src/node/node.ts'
 import type { PlannedRecord } from './planned-judge.ts'
 
 /** A key below `services`, and its new value. */
@@ -38,7 +40,7 @@ export const changesOf = <T>(all: readonly T[], seed: number, count: number): T[
 
 function instancesOf({ services }: Node): Map<string, object> {
   return new Map(
-    declaredServices().flatMap(([name, info]) => {
+    declaredServices(FEATURES).flatMap(([name, info]) => {
       const running = services.find(info)?.running
       return running === undefined ? [] : [[name, running] as const]
     }),
@@ -62,7 +64,7 @@ export async function judgeChange(
     restarted.toSorted().join() === announced.toSorted().join(),
     `${name} has restarted [${restarted}], but [${announced}] were announced`,
   )
-  for (const [key] of declaredServices())
+  for (const [key] of declaredServices(FEATURES))
     record.require(
       after.has(key) === (node.config.services[key] !== null),
       `${name} is not applied to ${key}`,

@@ -1,5 +1,4 @@
 /** The campaign of planned operations, on real files: workers claim files by renaming them while their server restarts. */
-import '../../src/entry/with-plugins.ts'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { Served } from '../support/nfs/served.ts'

@@ -2,7 +2,6 @@
  * The campaign of planned operations, in real time on one node: MapReduce runs again with changed code, and the services
  * that need threads, processes or files are changed and restored, as a managed node does it.
  */
-import '../../src/entry/with-plugins.ts'
 import {
   appendFileSync,
   existsSync,
@@ -14,13 +13,14 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { restartedServices } from '../../src/features/centre/managed/live-keys.ts'
 import { connectJobs } from '../../src/features/cluster/service/jobs/client.ts'
 import { stateOf } from '../../src/features/cluster/service/jobs/job.ts'
 import { JobPhase, jobSpec, submitJob, watchJob } from '../../src/features/cluster/service/mapreduce/index.ts'
 import { member } from '../../src/features/cluster/service/member/declaration.ts'
-import { checkNodeConfig, type NodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import type { NodeConfig } from '../../src/node/config/config.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { changesOf, judgeChange } from './planned-changes.ts'
 import { judged, type PlannedRecord, type PlannedRun } from './planned-judge.ts'
@@ -98,7 +98,7 @@ export function runOnHost(seed: number): Promise<PlannedRun> {
 function apply(record: PlannedRecord, node: Node, name: string, config: NodeConfig): Promise<void> {
   record.log.push(name)
   return judgeChange(record, node, name, async () => {
-    const announced = restartedServices(node.config, config)
+    const announced = restartedServices(FEATURES, node.config, config)
     node.config = config
     await node.services.change()
     return announced

@@ -2,10 +2,11 @@
  * The fleet of the campaign of planned operations, in virtual time: a store, a centre, three workers, and a node with
  * the other services. Programs and threads cannot run there, so imitations take the place of those alone.
  */
-import '../../src/entry/with-plugins.ts'
 import type { Member } from '../../src/distributed/cluster/member.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import type { Node } from '../../src/entry/node.ts'
+import type { World } from '../../src/entry/sim.ts'
 import { jobs } from '../../src/features/cluster/service/jobs/declaration.ts'
 import { JobNode, type TaskRunner } from '../../src/features/cluster/service/jobs/job-node.ts'
 import { mapreduce } from '../../src/features/cluster/service/mapreduce/declaration.ts'
@@ -14,8 +15,6 @@ import type { Workplace } from '../../src/features/cluster/service/mapreduce/wor
 import { member } from '../../src/features/cluster/service/member/declaration.ts'
 import { programs } from '../../src/features/cluster/service/moving/declaration.ts'
 import type { ServiceModule } from '../../src/features/cluster/service/moving/service.ts'
-import type { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
 import type { RunningService, ServiceContext } from '../../src/node/services/declaration.ts'
 import { CentreSite } from '../support/centre.ts'
 

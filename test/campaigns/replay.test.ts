@@ -9,12 +9,12 @@ const SECONDS = 3
 
 it('a replay opens at the operation that shows a mistake', async () => {
   const mistake = MISTAKES.find(({ right }) => right.startsWith('compares:'))!
-  const { runCampaign, replayWatched } = await withMistake<typeof Replay>(
+  const { FEATURES, runCampaign, replayWatched } = await withMistake<typeof Replay>(
     mistake,
     'test/support/sim/replayed.ts',
   )
-  const first = await runCampaign(labOf('stores'), 1, { seconds: SECONDS, faults: [] })
-  const { timeline, opening, trace } = await replayWatched(labOf('stores'), first, SECONDS)
+  const first = await runCampaign(FEATURES, labOf('stores'), 1, { seconds: SECONDS, faults: [] })
+  const { timeline, opening, trace } = await replayWatched(FEATURES, labOf('stores'), first, SECONDS)
   expect(trace).toBe(first.trace)
   const [operation, finding] = [1, 0].map(back => timeline.why(opening.selected! - back)!.event)
   expect(first.problems).toContain(finding!.text)

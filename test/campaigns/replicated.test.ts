@@ -1,6 +1,7 @@
 // @module-tag heavy
 /** Three nodes that have one store together, and one that has a store alone. */
 import { expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { seedsOf } from '../support/run-size.ts'
@@ -18,7 +19,9 @@ it.each(seedsOf(12))('members whose links become slow, or are lost: seed %i', se
 )
 
 it.each(seedsOf(4))('members with trust: seed %i', async seed => {
-  const { problems } = await runCampaign(labOf('far-members', { TRUST: 'true' }), seed, { seconds: 1 })
+  const { problems } = await runCampaign(FEATURES, labOf('far-members', { TRUST: 'true' }), seed, {
+    seconds: 1,
+  })
   expect(problems).toEqual([])
 })
 
@@ -30,6 +33,6 @@ it.each([
   const faults = [
     ...lab.links.map(link => `impair ${link.name} delay=${delayMs}ms`),
     ...lab.nodes.map((node, at) => `clock ${node.name} wall=${at % 2 ? '' : '-'}1440min`),
-  ].map(fault => readEvent('at 0s', fault, lab))
-  expect((await runCampaign(lab, 1, { seconds: 0, faults })).problems).toEqual([])
+  ].map(fault => readEvent(FEATURES, 'at 0s', fault, lab))
+  expect((await runCampaign(FEATURES, lab, 1, { seconds: 0, faults })).problems).toEqual([])
 })

@@ -2,8 +2,9 @@
 
 import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { readLab } from '../../src/entry/lab.ts'
 import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
-import { readLab } from '../../src/lab/file/lab-file.ts'
 import type { Topology } from '../../src/lab/topology/topology.ts'
 
 const fileOf = (lab: string): string =>
@@ -16,6 +17,6 @@ const SECONDS = 2
 
 /** Expects that the run of a seed finds no problem. */
 export async function expectWell(seed: number, lab = 'stores', seconds = SECONDS): Promise<void> {
-  const { problems } = await runCampaign(labOf(lab), seed, { seconds })
+  const { problems } = await runCampaign(FEATURES, labOf(lab), seed, { seconds })
   expect(problems, `again: putnext sim replay ${fileOf(lab)} ${seed} --seconds ${seconds}`).toEqual([])
 }

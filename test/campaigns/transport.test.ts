@@ -3,8 +3,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { readLab } from '../../src/entry/lab.ts'
 import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
-import { readLab } from '../../src/lab/file/lab-file.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { EXAMPLE } from '../transport/network.ts'
 import { expectWell } from './stores.ts'
@@ -15,7 +16,7 @@ it.each(seedsOf(24))('a replicated store over the example transport: seed %i', s
 
 it('the lab raft.yaml runs in virtual time, where the folders of a node lack its name', async () => {
   const lab = readLab('docs/examples/labs/raft.yaml', { mode: 'sim' })
-  expect((await runCampaign(lab, 1, { seconds: 0.1, faults: [] })).problems).toEqual([])
+  expect((await runCampaign(FEATURES, lab, 1, { seconds: 0.1, faults: [] })).problems).toEqual([])
 })
 
 /** Runs the campaign with code that is inserted before each delivery. @returns the problems */
@@ -29,7 +30,7 @@ async function problemsWith(code: string): Promise<string> {
   expect(source).toContain(place)
   writeFileSync(FILE, `let count = 0\n${source.replace(place, `if (kind === DATA) { ${code} }\n${place}`)}`)
   const lab = readLab('docs/examples/labs/transport-faults.yaml', { variables: { FILE } })
-  return (await runCampaign(lab, 1, { seconds: 2 })).problems.join('\n')
+  return (await runCampaign(FEATURES, lab, 1, { seconds: 2 })).problems.join('\n')
 }
 
 it('finds a transport that alters a byte of a value', async () => {

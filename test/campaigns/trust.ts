@@ -3,15 +3,14 @@
  * by as much as renewals tolerate, and no call may fail. With an odd seed, clocks are wrong by up to days. Every run
  * ends with the law of recovery, and then with a revocation in the settled world.
  */
-import '../../src/entry/with-plugins.ts'
 import { judgeRecovery, type Survivor } from '../../src/distributed/campaign/recovery.ts'
 import { RpcClient, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
+import type { InprocLab } from '../../src/entry/lab.ts'
+import type { World } from '../../src/entry/sim.ts'
+import { startLab } from '../../src/entry/sim.ts'
 import { credentialsOf } from '../../src/features/trust/in-node.ts'
-import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { chance, faultText, lastingDelay, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
-import type { World } from '../../src/lab/sim/world.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 
 const MINUTE_MS = 60_000

@@ -1,6 +1,7 @@
 /** Random labs with flows, each in two forms: with and without `ethernet`. */
-import '../../src/entry/with-plugins.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { type SimulationReport, simulateLab } from '../../src/lab/sim/lab.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 
@@ -106,7 +107,10 @@ export function labText(lab: DrawnLab, ethernet: boolean): string {
 
 /** Accepts the limits, so that the results can be compared with the verdict. */
 export const playLab = (text: string): Promise<SimulationReport> =>
-  simulateLab({ ...parseLab('drawn.yaml', text, { mode: 'sim' }), expect: ['cap', 'overrun', 'memory'] })
+  simulateLab(FEATURES, {
+    ...parseLab('drawn.yaml', text, { mode: 'sim' }),
+    expect: ['cap', 'overrun', 'memory'],
+  })
 
 const FILTER = 'table inet t { chain c { type filter hook forward priority 0; ct state invalid drop; }; }'
 

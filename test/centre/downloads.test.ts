@@ -1,8 +1,8 @@
 // @module-tag short
 import { expect, it } from 'vitest'
+import { World } from '../../src/entry/sim.ts'
 import { HOLD_MS } from '../../src/features/centre/service/protocol/settings.ts'
 import { Downloads } from '../../src/features/centre/service/server/downloads.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig } from '../store/site.ts'
 
 it('admits downloads in order, and gives the place of a silent one to the next', async () => {

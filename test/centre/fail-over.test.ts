@@ -1,5 +1,6 @@
 /** A centre dies at each moment of a change, and another one goes on. */
 import { expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { measureCentre } from '../../src/features/centre/bench/centre.ts'
 import type { CentreOverview } from '../../src/features/centre/service/protocol/overview.ts'
 import { CentreSite } from '../support/centre.ts'
@@ -60,7 +61,12 @@ it('leaves a change on all nodes or on none, and then it can still be approved',
 
 it('the benchmark brings a change to all nodes', async () => {
   const { signal } = new AbortController()
-  const { rounds } = await measureCentre({ nodes: sized(24, 130), rounds: 1, signal, onProgress() {} })
+  const { rounds } = await measureCentre(FEATURES, {
+    nodes: sized(24, 130),
+    rounds: 1,
+    signal,
+    onProgress() {},
+  })
   // No node has it before the delay of its link has passed, and the centre has paid for its work.
   expect(rounds[0]!.firstMs).toBeGreaterThan(5)
   expect(rounds[0]!.processorMs).toBeGreaterThan(0)

@@ -3,13 +3,13 @@
 import { describe, expect, it } from 'vitest'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import type { DiskImages } from '../../src/features/centre/managed/disk-images.ts'
 import { type LifeControl, NodeSupervisor } from '../../src/features/centre/managed/keeper.ts'
 import { makePackage } from '../../src/features/centre/service/package/release.ts'
 import type { Assignment } from '../../src/features/centre/service/protocol/messages.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { EventLog } from '../../src/node/base/event-log.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 
 const key = newSigningKey()

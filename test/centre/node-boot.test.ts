@@ -5,13 +5,15 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig, Node, readNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { type Enrolment, enrol, mayPass } from '../../src/features/boot/enrol.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig, type NodeConfigInput, readNodeConfig } from '../../src/node/config/config.ts'
+import type { NodeConfigInput } from '../../src/node/config/config.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { dhcpOf } from '../../src/node/links/lease-file.ts'
 import { ownAddress } from '../../src/node/network/live-addresses.ts'
-import { Node, type NodeStatus } from '../../src/node/node.ts'
+import type { NodeStatus } from '../../src/node/node.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -79,7 +81,7 @@ describe('on a stack of its own', () => {
     const given = { directory, mac: MAC, links: [], centre: [], labels: {}, trusted: [], ...none, ...more }
     const { bootUrl = '' } = dhcpOf(host.links.get('lan')!.stream)!.lease!
     const { signal } = new AbortController()
-    return world.until(enrol(given, { host, offered: offered ?? bootUrl, signal, note: () => {} }))
+    return world.until(enrol(FEATURES, given, { host, offered: offered ?? bootUrl, signal, note: () => {} }))
   }
 
   it('finds the boot service by DHCP; an attempt that ended after the join needs no second code', async () => {

@@ -5,13 +5,14 @@ import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { sendCommand } from '../../src/features/centre/service/client/command.ts'
 import { openCentreLink } from '../../src/features/centre/service/client/link.ts'
 import type { CentreLink, Report } from '../../src/features/centre/service/protocol/messages.ts'
 import type { CentreOverview, NodesPage } from '../../src/features/centre/service/protocol/overview.ts'
 import { CENTRE_PORT } from '../../src/features/centre/service/protocol/settings.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { routerConfig } from '../store/site.ts'
 import { TestAuthority } from '../support/trust.ts'
 
@@ -66,7 +67,7 @@ const reportOf = (name: string, more: Partial<Report> = {}): Report => ({
 })
 
 function link(addresses = [C1, C2]): CentreLink {
-  links.push(openCentreLink(world.node('router'), addresses))
+  links.push(openCentreLink(FEATURES, world.node('router'), addresses))
   return links.at(-1)!
 }
 

@@ -7,17 +7,17 @@ import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import { World } from '../../src/entry/sim.ts'
 import { sendCommand } from '../../src/features/centre/service/client/command.ts'
 import { makePackage } from '../../src/features/centre/service/package/release.ts'
 import { CENTRE_PORT } from '../../src/features/centre/service/protocol/settings.ts'
 import type { UpgradeSummary } from '../../src/features/centre/service/upgrade/answers.ts'
 import { sendPackage, type UpgradeRequest } from '../../src/features/centre/service/upgrade/send-package.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import { nodeOf, type Topology } from '../../src/lab/topology/topology.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const key = newSigningKey()
 const DESK = 'desk'
@@ -143,7 +143,7 @@ export class StoreSite {
   static async open(options: StoreSiteOptions = {}): Promise<StoreSite> {
     const site = new StoreSite(options)
     const { world, members, topology } = site
-    site.simulation = await Simulation.start(topology, { world, say: () => {}, isSilent: true })
+    site.simulation = await startSimulation(topology, { world, say: () => {}, isSilent: true })
     for (const node of world.nodes)
       site.addresses.set(node.name, [
         site.placeOf(node.name).address,

@@ -1,5 +1,4 @@
 /** What happens to members of a cluster by chance, and what has to hold then. */
-import '../../src/entry/with-plugins.ts'
 import { judgeRecovery } from '../../src/distributed/campaign/recovery.ts'
 import { doIf, put } from '../../src/distributed/cluster/steps.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'

@@ -7,10 +7,10 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { noStore } from '../../src/distributed/store/client/late-store.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { InprocLab, parseLab } from '../../src/entry/lab.ts'
+import { parseNodeConfig } from '../../src/entry/node.ts'
 import { endingTurn } from '../../src/lab/file/dependencies.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { parseNodeConfig } from '../../src/node/config/config.ts'
 import { eventually } from '../support/eventually.ts'
 
 const servicesOf = (text: string) => parseNodeConfig(`version: 1\nname: n1\n${text}`, 'n1.yaml').services
@@ -73,7 +73,7 @@ nodes:
     depends_on: { keeper: started }
     services: { member: true, names: { announce: { web: 80 } }, own: { mine: ${folder}/own.mjs } }
 links: [keeper -- a]`)
-    expect(topology.nodes.map(endingTurn)).toEqual([2, 0])
+    expect(topology.nodes.map(node => endingTurn(FEATURES, node))).toEqual([2, 0])
     const running = await InprocLab.start(topology)
     onTestFinished(async () => void (await running.close()))
     const a = running.node('a')

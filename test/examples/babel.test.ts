@@ -1,9 +1,10 @@
 /** docs/examples/modules/babel.ts in virtual time. test/lab/routing-protocols.test.ts runs it in real time, and with BIRD. */
 import { expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { readLab } from '../../src/entry/lab.ts'
 import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
 import { startLab, World } from '../../src/entry/sim.ts'
 import { defineProtocol, type ProtocolPort } from '../../src/entry/transport.ts'
-import { readLab } from '../../src/lab/file/lab-file.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
@@ -38,7 +39,7 @@ async function labOf(pairs: readonly string[], keys: object = {}) {
 }
 
 it('its lab loses three seconds of pings after the cut', async () => {
-  const { traffic } = await simulateLab(readLab(LAB, { mode: 'sim' }), {})
+  const { traffic } = await simulateLab(FEATURES, readLab(LAB, { mode: 'sim' }), {})
   expect(traffic[0]).toMatchObject({ sent: 151, answered: 121 })
 })
 

@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { readLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { readLab } from '../../src/entry/lab.ts'
 import { checkOwnOptions } from '../../src/lab/inspect/own-options.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 
@@ -22,7 +23,7 @@ async function labWith(a: string, b: string, event: string, mode: 'sim' | 'netns
   ]
   writeFileSync(file, lines.join('\n'))
   const topology = readLab(file, { mode })
-  await checkOwnOptions(file, topology)
+  await checkOwnOptions(FEATURES, file, topology)
   return topology
 }
 
@@ -33,7 +34,7 @@ it.each([
   ['', 'iperf a b congestion=dctcp:g=0.25'],
   [NODE_DCTCP, 'iperf a b'],
 ])('DCTCP keeps the queue short without a setting for ECN: {%s} %s', async (node, event) => {
-  const { traffic, iperf, verdict } = await simulateLab(await labWith(node, node, event))
+  const { traffic, iperf, verdict } = await simulateLab(FEATURES, await labWith(node, node, event))
   expect(verdict.deviations).toEqual([])
   expect(traffic[0]!.p50Ms).toBeLessThan(40)
   expect(iperf[0]).toMatchObject({ failed: null, retransmits: 0 })

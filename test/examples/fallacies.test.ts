@@ -3,7 +3,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { mismatch, type Step, stepsOf } from '../interop/guide/text.ts'
 import { runLine } from '../support/cli/run-line.ts'
@@ -74,7 +75,7 @@ describe('docs/course/fallacies-handout.md', () => {
       const file = command.split(' ').at(-1)!
       const { text, ...options } = changed(readFileSync(file, 'utf8'), change)
       const said: string[] = []
-      await simulateLab(parseLab(file, text, options), { say: line => said.push(line) })
+      await simulateLab(FEATURES, parseLab(file, text, options), { say: line => said.push(line) })
       const figures = see.replace(/`[^`]*`/g, '').match(/\d[\d,]*(?:\.\d+)?/g) ?? []
       const story = said.join('\n')
       for (const figure of figures) expect(story).toMatch(new RegExp(`\\b${figure.replaceAll(',', '')}\\b`))

@@ -8,11 +8,11 @@ import { queueCompliance, runFlows } from 'putnext/testing'
 import { afterAll, describe, expect, it } from 'vitest'
 import dctcp from '../../docs/examples/modules/dctcp.ts'
 import red from '../../docs/examples/modules/red.ts'
-import { seededRandom } from '../support/seed.ts'
-import '../../src/entry/with-plugins.ts'
-import { readLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { readLab } from '../../src/entry/lab.ts'
 import { checkOwnOptions } from '../../src/lab/inspect/own-options.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
+import { seededRandom } from '../support/seed.ts'
 
 /** Time of a full packet at 12 Mbit/s, in ms. */
 const PACKET_MS = 1
@@ -173,17 +173,17 @@ describe('a lab', () => {
     ]
     writeFileSync(file, [...lines, modules, 'expect: [ignored]'].join('\n'))
     const topology = readLab(file, { mode: 'sim' })
-    await checkOwnOptions(file, topology)
+    await checkOwnOptions(FEATURES, file, topology)
     return topology
   }
 
   it('takes a queue with its options from a link and from an event', async () => {
-    const { traffic } = await simulateLab(await labWith('sieve', 'sieve:drops=true'))
+    const { traffic } = await simulateLab(FEATURES, await labWith('sieve', 'sieve:drops=true'))
     expect(traffic[0]!.answered).toBe(5)
   })
 
   it('fails if its queue does', async () => {
-    const run = simulateLab(await labWith('sieve:throws=true', 'fq_codel'))
+    const run = simulateLab(FEATURES, await labWith('sieve:throws=true', 'fq_codel'))
     await expect(run).rejects.toThrow(/the queue sieve failed in enqueue: on purpose \(at .*sieve.mjs:4\)/)
   })
 

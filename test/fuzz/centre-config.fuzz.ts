@@ -1,4 +1,4 @@
-import '../../src/entry/with-plugins.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import { documentEdits, editedExactly, reversed } from '../../src/features/centre/service/config/changes.ts'
 import { checkDocument, checked, documentSchema } from '../../src/features/centre/service/config/document.ts'
 import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/features/centre/service/config/node-file.ts'
@@ -41,7 +41,7 @@ function run(input: Uint8Array): string {
   assert(isSame(editedExactly(BEFORE, edits), config), 'the edits give another document')
   assert(isSame(editedExactly(config, reversed(edits)), BEFORE), 'the undo gives another document')
   const node = { name: 'n1', groups: [], report: { labels: { site: 'x' } } }
-  const file = nodeFileOf(OWN, new ConfigResolver(config, true).valuesOf(node))
+  const file = nodeFileOf(FEATURES, OWN, new ConfigResolver(config, true).valuesOf(node))
   assert(
     OWN_KEYS.every(path => isSame(valueAt(file, path), valueAt(OWN, path))),
     'a key of the own file has changed',

@@ -82,7 +82,9 @@ describeOutside('startNetwork', ['curl', 'python3'], outside => {
     })
     await expect(startNetwork({ limits: { decideMs: 0 } })).rejects.toThrow('limits.decideMs')
     await expect(startNetwork({ allow: ['a.example:99999'] })).rejects.toThrow('99999')
-    await expect(startNetwork({ name: 'mocked' })).rejects.toMatchObject({ code: 'ERR_ADDR_IN_USE' })
+    await expect(startNetwork({ name: 'mocked' })).rejects.toMatchObject({
+      code: 'ERR_ADDR_IN_USE',
+    })
     await expect(network.run('true', [], { shell: true } as never)).rejects.toThrow(
       'run has no option "shell"',
     )
@@ -129,7 +131,10 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
   })
 
   it('refuses after too long a wait, and warns', async () => {
-    await using slow = await startNetwork({ connect: () => new Promise(() => {}), limits: { decideMs: 1 } })
+    await using slow = await startNetwork({
+      connect: () => new Promise(() => {}),
+      limits: { decideMs: 1 },
+    })
     const warned = once(process, 'warning')
     expect((await slow.run('curl', ['-q', SERVER.v4], { env })).status).toBe(REFUSED)
     expect((await warned)[0].message).toContain('no decision within 1 ms')
@@ -267,7 +272,10 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
   it('delivers the data of an ended program before it closes, and removes its root', async () => {
     let bytes = 0
     const sink = net.createServer(socket => socket.on('data', chunk => (bytes += chunk.length)))
-    const brief = await startNetwork({ connect: () => sink, modules: [{ impair: { delay: '20ms' } }] })
+    const brief = await startNetwork({
+      connect: () => sink,
+      modules: [{ impair: { delay: '20ms' } }],
+    })
     const { stdout: file } = await brief.run(
       ...python(`import socket, os
 socket.create_connection(('${SERVER.v4}', 9)).sendall(bytes(300000)); print(os.environ['SSL_CERT_FILE'], end='')`),

@@ -6,6 +6,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { type GuestNodeOptions, startGuestNode } from '../../src/node/gateway/network/guest-node.ts'
 import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { openGuest } from '../../src/stack/host/guest/guest.ts'
@@ -23,7 +24,7 @@ const FILES_MAX = Number(execFileSync('sh', ['-c', 'ulimit -n']))
 
 async function startRelay(options: GuestNodeOptions = {}) {
   const guest = openGuest()
-  const { node, gateway, close } = await startGuestNode(guest, options)
+  const { node, gateway, close } = await startGuestNode(FEATURES, guest, options)
   const { pid } = guest.spawn('sleep', ['infinity'], { stdio: 'ignore' })
   const { arena } = node.loop.runtime
   const counters = () => gateway.counters()['gateway-tcp']!

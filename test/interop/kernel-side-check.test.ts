@@ -1,8 +1,7 @@
 /** The check of a dry run and the kernel agree on the kernel's side of a device. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { kernelSideMistakes } from '../../src/node/links/kernel-side.ts'
-import { Node } from '../../src/node/node.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 

@@ -1,8 +1,8 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
+import type { NodeConfigInput } from '../../src/node/config/config.ts'
 import { pushModule } from '../../src/node/plumbing/plumbing.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
@@ -238,7 +238,9 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
     ])
     expect(node!.events.since().map(({ name }) => name)).toContain('tun.gone')
     node!.removeLink('tun0')
-    node!.addLink({ ...checkNodeConfig({ version: 1, name: 'x', links: [link('tun0', 1)] }).links[0]! })
+    node!.addLink({
+      ...checkNodeConfig({ version: 1, name: 'x', links: [link('tun0', 1)] }).links[0]!,
+    })
     expect(await kernelPing('10.77.1.2')).toBe(0)
   })
 

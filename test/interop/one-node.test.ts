@@ -6,9 +6,10 @@ import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { makeSignature, publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
 import { applyLive } from '../../src/features/centre/managed/apply-live.ts'
 import { changedKeys } from '../../src/features/centre/managed/live-keys.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { PlumbingStream, TimelineEntry } from '../../src/node/watch/entries.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
@@ -348,7 +349,7 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     const filter =
       'table ip t { chain in { type filter hook input priority 0; udp dport 98 counter drop; }; }'
     const config = checkNodeConfig({ ...file, links, filter, tcp: { synBacklog: 77 } })
-    await applyLive(node, node['parts'], config, changedKeys(node.config, config).live)
+    await applyLive(node, node['parts'], config, changedKeys(FEATURES, node.config, config).live)
     expect(await site.modules()).toEqual(['probe'])
     const { answers } = await site.client.change({ op: 'ioctl', stream: 'tcp', command: 'tcp.settings' })
     expect(answers).toMatchObject([{ synBacklog: 77 }, { synBacklog: 77 }])

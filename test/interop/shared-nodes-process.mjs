@@ -1,10 +1,10 @@
 /** The shared process of shared-nodes.test.ts. It runs each call that its parent sends, and returns the result. */
 import { readdirSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import '../../dist/with-plugins.js'
+import { FEATURES } from '../../dist/features.js'
 import { SharedNodes } from '../../dist/node/shared-nodes.js'
 
-const nodes = new SharedNodes()
+const nodes = new SharedNodes(FEATURES)
 const lives = new Map()
 
 /** @type {Record<string, (name: string, argument: any) => unknown>} */

@@ -3,8 +3,7 @@ import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { flat } from '../../src/stack/checks/testing/messages.ts'
 import type { Tun } from '../../src/stack/driver/tun.ts'
 import { turnOffFeature } from '../../src/stack/host/ethtool.ts'
@@ -57,7 +56,14 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
       addresses: kind === 'host' ? [`10.5.${n}.254/24`] : [],
     }))
     node = await Node.start(
-      checkNodeConfig({ version: 1, name: 'n1', kind, links, services, forwarding: kind === 'host' }),
+      checkNodeConfig({
+        version: 1,
+        name: 'n1',
+        kind,
+        links,
+        services,
+        forwarding: kind === 'host',
+      }),
     )
     return [...node.links.values()].map(({ stream }) => stream.bottom.state as Tun)
   }

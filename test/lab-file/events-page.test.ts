@@ -1,6 +1,7 @@
 /** The list of lab events is generated from the rules by which the core and the plug-ins parse them. */
 
 import { expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { labActions } from '../../src/lab/file/events/actions.ts'
 import type { FLOWS_OPTIONS } from '../../src/lab/file/events/workload-options.ts'
 import type { ActionRules } from '../../src/lab/plugin.ts'
@@ -179,14 +180,14 @@ function optionsOf({ options = {}, undo, lastsMs }: ActionRules): string {
 function tableOf(rows: Rows): string {
   const lines = Object.entries(rows).map(([action, [targets, effect]]) => {
     const words = `${action} ${targets}`.trim()
-    return `| \`${words}\` | ${optionsOf(labActions().get(action as LabAction)!)} | ${effect} |`
+    return `| \`${words}\` | ${optionsOf(labActions(FEATURES).get(action as LabAction)!)} | ${effect} |`
   })
   return ['| Event | Options | Effect |', '| --- | --- | --- |', ...lines].join('\n')
 }
 
 it('each event is described once', () => {
   const described = Object.values(SECTIONS).flatMap(rows => Object.keys(rows))
-  expect(described.sort()).toEqual([...labActions().keys()].sort())
+  expect(described.sort()).toEqual([...labActions(FEATURES).keys()].sort())
 })
 
 it('the manual has each event with its options (-u writes it anew)', async () => {

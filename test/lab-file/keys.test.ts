@@ -2,17 +2,18 @@
 /** No key of a lab file is ignored: each has an effect, or is refused. */
 
 import { expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { KEY_SUPPORT } from '../../src/lab/file/key-support.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { declaredNodeKeys, passedIn } from '../../src/lab/file/plugin-settings.ts'
-import { labPlugins } from '../../src/lab/plugin.ts'
+import { labHooks } from '../../src/lab/plugin.ts'
 import { schemaKeys } from './schema-keys.ts'
 
 it('the table and the plug-ins have exactly the keys of the schema', () => {
   const { lab, node, link } = schemaKeys()
-  const atTop = labPlugins().flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
-  const onNodes = declaredNodeKeys().flatMap(({ keys = {} }) => Object.keys(keys))
-  const passedOn = labPlugins().flatMap(({ keys }) => Object.keys(passedIn(keys)))
+  const atTop = labHooks(FEATURES).flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
+  const onNodes = declaredNodeKeys(FEATURES).flatMap(({ keys = {} }) => Object.keys(keys))
+  const passedOn = labHooks(FEATURES).flatMap(({ keys }) => Object.keys(passedIn(FEATURES, keys)))
   expect(new Set([...KEY_SUPPORT.lab.keys(), ...atTop])).toEqual(lab)
   expect(new Set([...KEY_SUPPORT.node.keys(), ...onNodes, ...passedOn])).toEqual(node)
   expect(new Set(KEY_SUPPORT.link.keys())).toEqual(link)

@@ -4,11 +4,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { labActions } from '../../src/lab/file/events/actions.ts'
 import { canPlay } from '../../src/lab/file/events/real-time-actions.ts'
 import { planOf } from '../../src/lab/file/events/workload-plan.ts'
 import { impairOf } from '../../src/lab/file/impairments.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { labSchema } from '../../src/lab/file/plugin-settings.ts'
 import { refuseIgnored } from '../../src/lab/topology/ignored.ts'
 import type { LabMode, Topology } from '../../src/lab/topology/topology.ts'
@@ -76,7 +77,7 @@ function keysAt(...path: string[]): string[] {
   for (const key of path) forms = forms.flatMap(({ properties }) => properties?.[key] ?? []).flatMap(formsOf)
   return [...new Set(forms.flatMap(({ properties = {} }) => Object.keys(properties)))]
 }
-const SCHEMA = shapeOf(labSchema())
+const SCHEMA = shapeOf(labSchema(FEATURES))
 
 const withLink = (keys: Keys): Keys => ({ links: [{ endpoints: ['a', 'b'], ...keys }, 'b -- c'] })
 const withEvent = (what: string): Keys => ({ events: [{ 'at 1s': what }] })
@@ -182,7 +183,7 @@ describe('a service', () => {
     app: [{ module: './m.mjs' }],
   }
 
-  it.each(declaredServices().map(([name]) => name))('%s', name => {
+  it.each(declaredServices(FEATURES).map(([name]) => name))('%s', name => {
     const [options, beside, lab] = NEEDS[name] ?? [{}]
     const running = (services: Keys): Keys => ({ ...lab, nodes: { a: { services }, b: {}, c: {} } })
     expectToAct(running({ ...beside, [name]: options }), running({ ...beside }), nodeFiles)
@@ -257,7 +258,7 @@ describe('a service', () => {
         Math.min(maximum, Math.max(minimum, typeof shape.default === 'number' ? shape.default + 1 : 70_000)),
       ]
     })
-  const OPTIONS = declaredServices().flatMap(([name, { options }]) => {
+  const OPTIONS = declaredServices(FEATURES).flatMap(([name, { options }]) => {
     const shapes = formsOf(shapeOf(options)).flatMap(({ properties = {} }) => Object.entries(properties))
     return [...new Map(shapes.toReversed())].map(([key, shape]) => [name, key, shape] as const)
   })
@@ -326,17 +327,19 @@ describe('a key under', () => {
 
 describe('an event', () => {
   const LACKING = MODES.flatMap(mode =>
-    [...labActions().keys()].flatMap(action => (canPlay(action, mode) ? [] : [[action, mode] as const])),
+    [...labActions(FEATURES).keys()].flatMap(action =>
+      canPlay(FEATURES, action, mode) ? [] : [[action, mode] as const],
+    ),
   )
   const WORDS: Record<string, string> = { clock: 'speed=2', disk: 'full=yes', reload: 'file=m.mjs' }
 
   it.each(LACKING)('%s is refused in mode %s, which does not play it', (action, mode) => {
-    const [kind, count] = labActions().get(action)!.targets
+    const [kind, count] = labActions(FEATURES).get(action)!.targets
     const targets = kind === 'link' ? 'a--b' : ['a', 'b'].slice(0, count).join(' ')
     expect(labOf(withEvent(`${action} ${targets} ${WORDS[action] ?? ''}`), mode)).toMatch(/^f:1:\d+: events/)
   })
 
-  it.each([...labActions()])(
+  it.each([...labActions(FEATURES)])(
     '%s refuses an option that it does not have',
     (action, { targets: [kind, count] }) => {
       const targets = kind === 'link' ? 'a--b' : ['a', 'b'].slice(0, count).join(' ')
@@ -344,7 +347,7 @@ describe('an event', () => {
     },
   )
 
-  const OPTIONS = [...labActions()].flatMap(([action, { options = {} }]) =>
+  const OPTIONS = [...labActions(FEATURES)].flatMap(([action, { options = {} }]) =>
     ['flows', 'iperf'].includes(action) ? [] : Object.keys(options).map(key => [action, key] as const),
   )
   /** A value, and one that cannot act if there is such a one. */
@@ -380,7 +383,7 @@ describe('an event', () => {
 
   it.each(OPTIONS)('%s with %s', (action, key) => {
     const [good, bad] = VALUES[`${action}.${key}`] ?? sampleOf(VALUES, key)
-    const [kind, count] = labActions().get(action)!.targets
+    const [kind, count] = labActions(FEATURES).get(action)!.targets
     const targets = kind === 'link' ? 'a--b' : ['a', 'b', 'c'].slice(0, count).join(' ')
     const store = { directory: 'data', replicated: true }
     const lab = (values: Keys): Keys => ({
@@ -429,7 +432,7 @@ describe('a workload', () => {
     name: ['first'],
   }
   const CASES = (['flows', 'iperf'] as const).flatMap(action =>
-    Object.keys(labActions().get(action)!.options!).map(key => [action, key] as const),
+    Object.keys(labActions(FEATURES).get(action)!.options!).map(key => [action, key] as const),
   )
   const planned = (lab: Topology): unknown => [planOf(lab.events![0]!, lab), lab.events![0]!.options['name']]
 

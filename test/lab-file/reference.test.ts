@@ -1,6 +1,7 @@
 /** The reference of lab files is generated from the schemas of the core and of all parts. */
 
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { labSchema } from '../../src/lab/file/plugin-settings.ts'
 import { generatedBy, jsonSchemaOf, keysPage, undescribedKeys } from '../support/key-tables.ts'
 
@@ -69,7 +70,7 @@ function withExtensions(schema: unknown): unknown {
 
 describe('lab/schema', () => {
   it('each key has a description', () => {
-    expect(undescribedKeys(jsonSchemaOf(labSchema()))).toEqual([])
+    expect(undescribedKeys(jsonSchemaOf(labSchema(FEATURES)))).toEqual([])
   })
 
   it('the manual has each key (-u writes it anew)', async () => {
@@ -79,7 +80,7 @@ describe('lab/schema', () => {
         '[links](#links). [Run a network lab](../guides/labs.md) is the introduction.',
       generatedBy('test/lab-file/reference.test.ts'),
     ]
-    const page = keysPage(head, jsonSchemaOf(labSchema()), {
+    const page = keysPage(head, jsonSchemaOf(labSchema(FEATURES)), {
       see: SEE,
       elsewhere: ELSEWHERE,
       formNames: {
@@ -90,7 +91,7 @@ describe('lab/schema', () => {
   })
 
   it('the committed JSON Schema is the one of the code (npx vitest run lab-file/reference -u writes it anew)', async () => {
-    const schema = withExtensions(jsonSchemaOf(labSchema()))
+    const schema = withExtensions(jsonSchemaOf(labSchema(FEATURES)))
     await expect(`${JSON.stringify(schema, null, '\t')}\n`).toMatchFileSnapshot(
       '../../docs/reference/lab.schema.json',
     )

@@ -1,5 +1,6 @@
 /** The keys that the schema of lab files has at its top, for nodes and for links. */
 import { toJsonSchema } from '@valibot/to-json-schema'
+import { FEATURES } from '../../src/entry/features.ts'
 import { labSchema } from '../../src/lab/file/plugin-settings.ts'
 
 export interface Shape {
@@ -23,7 +24,7 @@ export const shapeOf = (schema: Parameters<typeof toJsonSchema>[0]): Shape =>
   toJsonSchema(schema, { errorMode: 'ignore', typeMode: 'input' }) as Shape
 
 export function schemaKeys(): Record<'lab' | 'node' | 'link', Set<string>> {
-  const lab = shapeOf(labSchema())
+  const lab = shapeOf(labSchema(FEATURES))
   const { nodes, links, defaults } = lab.properties!
   const { node, link } = defaults!.properties!
   return {

@@ -7,8 +7,9 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { compiledFile } from '../../src/lab/base/compiled-file.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { isHealthy } from '../../src/lab/inspect/ill-health.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
 import { askCable, cableState } from '../../src/lab/netns/cable.ts'
@@ -78,7 +79,7 @@ const TAGGED = [frame('0200000000bb', '8100a00788b5', 1_518), frame('fffffffffff
 describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
   let state = NO_STATE
   let before: HostState
-  const lab = (): RunningLab => new RunningLab(LAB, shim!, state.path)
+  const lab = (): RunningLab => new RunningLab(FEATURES, LAB, shim!, state.path)
   const file = (link: string, more = '', c = '{kind: linux}'): Topology =>
     parseLab(
       'f',
@@ -87,7 +88,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
       { directory: state.path },
     )
   const change = (...what: Parameters<typeof file>) =>
-    reconfigure(file(...what), { shim: shim!, state: state.path })
+    reconfigure(FEATURES, file(...what), { shim: shim!, state: state.path })
   const inside = (node: string, ...command: string[]) =>
     run('ip', ['netns', 'exec', `${LAB}-${node}`, ...command])
   /** Load only lengthens a round trip. @returns NaN without an answer */
@@ -112,10 +113,10 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     writeFileSync(join(state.path, 'broken.mjs'), BROKEN)
     writeFileSync(join(state.path, 'wall.mjs'), WALL)
     before = hostState(shim!, LAB, state.path)
-    await bringUp(file('endpoints: [a, b]'), { shim: shim!, state: state.path })
+    await bringUp(FEATURES, file('endpoints: [a, b]'), { shim: shim!, state: state.path })
   })
   afterAll(async () => {
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     expect(hostState(shim!, LAB, state.path)).toEqual(before)
     state.remove()
   })
@@ -271,7 +272,13 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
       await resetImpairment(lab(), 'a--b')
     }
     const topology = file('endpoints: [a, b]', 'modules: [./broken.mjs], events: [{at 0s: cut a--b}],')
-    const played = playEvents(topology, { running: lab(), apply }, () => {}, new AbortController().signal)
+    const played = playEvents(
+      FEATURES,
+      topology,
+      { running: lab(), apply },
+      () => {},
+      new AbortController().signal,
+    )
     await expect(played).rejects.toThrow(reason)
     expect(isHealthy(await labStatus(lab()))).toBe(true)
   })
@@ -285,6 +292,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
       { node: 'fabric', module: 'wall', stream: 'b:eth0:packets', place, isStopped: true },
     ])
     const played = playEvents(
+      FEATURES,
       lab().topology,
       { running: lab(), apply: async () => {} },
       () => {},

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readLab } from '../../src/lab/file/lab-file.ts'
-import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { Simulation, simulateLab } from '../../src/lab/sim/lab.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { InprocLab, readLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { makeTraceModule, Trace } from '../../src/lab/sim/trace.ts'
-import type { Node } from '../../src/node/node.ts'
 import { findStream } from '../../src/node/plumbing/plumbing.ts'
 import { runClient } from '../../src/node/services/iperf/client.ts'
 import type { EndLine, EndStream, IperfLine, StartLine } from '../../src/node/services/iperf/lines.ts'
@@ -17,6 +17,7 @@ import { readParameters, type TestParameters } from '../../src/node/services/ipe
 import { TcpNetwork } from '../../src/node/services/iperf/tcp-network.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 import { HANG_MS } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -112,7 +113,9 @@ async function measureDatagrams(
 }
 
 it('in virtual time, under iperf', async () => {
-  const simulation = await Simulation.start(readLab(FILE, { mode: 'sim' }), { say: () => {} })
+  const simulation = await startSimulation(readLab(FILE, { mode: 'sim' }), {
+    say: () => {},
+  })
   await measure(
     name => simulation.lab.node(name),
     test => simulation.world.until(test),
@@ -121,18 +124,20 @@ it('in virtual time, under iperf', async () => {
 })
 
 it('in virtual time, as its file says: each run is the same', async () => {
-  const report = await simulateLab(readLab(FILE, { mode: 'sim' }))
+  const report = await simulateLab(FEATURES, readLab(FILE, { mode: 'sim' }))
   expect(report.traffic).toMatchObject([{ from: 'a', to: 'far', sent: 8, answered: 8 }])
   expect(report.iperf).toMatchObject([{ from: 'a', to: 'far', seconds: 1, failed: null }])
   expect(report.iperf[0]!.received).toBeGreaterThan(BYTES)
-  expect(await simulateLab(readLab(FILE, { mode: 'sim' }))).toEqual(report)
+  expect(await simulateLab(FEATURES, readLab(FILE, { mode: 'sim' }))).toEqual(report)
 })
 
 /** What the module leaves of 1,500 bytes, without the headers of TCP. */
 const SEGMENT_BYTES = 1_500 - 88 - 20 - 32
 
 it('in virtual time, under iperf with datagrams: they have the size of the path, or travel in fragments', async () => {
-  const simulation = await Simulation.start(readLab(FILE, { mode: 'sim' }), { say: () => {} })
+  const simulation = await startSimulation(readLab(FILE, { mode: 'sim' }), {
+    say: () => {},
+  })
   const sendFrom = (from: string, address: string, changes: Partial<TestParameters> = {}) =>
     measureDatagrams(simulation.lab.node(from), test => simulation.world.until(test), address, changes)
   for (const direction of ['forward', 'reverse'] as const) {

@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { kernelConnections } from '../../src/stack/host/netlink/tcp-diag.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
@@ -49,7 +50,7 @@ describe.skipIf(reason !== '')(titled('connections of a lab in namespaces', reas
     folder = temporaryState()
     writeFileSync(join(folder.path, 'lab.yaml'), TEXT)
     expect(putnext('lab', 'up', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
-    lab = new RunningLab('pnconns', shim!, join(folder.path, 's'))
+    lab = new RunningLab(FEATURES, 'pnconns', shim!, join(folder.path, 's'))
     start('n1', SERVER)
     await until(() => ss('n1', '-l').includes(':5000'))
     start('host', client(lab.topology.links[0]!.ends[0]!.addresses[0]!.split('/')[0]!))

@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { outlineOf } from '../../src/lab/inspect/outline.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
@@ -87,7 +88,7 @@ describe.skipIf(reason !== '')(titled('counts of a lab in namespaces', reason), 
     folder = temporaryState()
     writeFileSync(join(folder.path, 'lab.yaml'), TEXT)
     expect(putnext('lab', 'up', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
-    lab = new RunningLab('pncounts', shim!, join(folder.path, 's'))
+    lab = new RunningLab(FEATURES, 'pncounts', shim!, join(folder.path, 's'))
   })
 
   afterAll(() => {

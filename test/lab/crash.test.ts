@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { isHealthy } from '../../src/lab/inspect/ill-health.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
@@ -58,13 +59,13 @@ async function withLab(
   const before = hostState(shim!, lab, state.path)
   try {
     await act(file, state.path, async () => {
-      const pruned = await pruneLabs({ shim: shim!, state: state.path })
+      const pruned = await pruneLabs(FEATURES, { shim: shim!, state: state.path })
       expect(pruned.map(one => one.error).filter(error => error !== '')).toEqual([])
       expect(hostState(shim!, lab, state.path)).toEqual(before)
-      expect(await pruneLabs({ shim: shim!, state: state.path })).toEqual([])
+      expect(await pruneLabs(FEATURES, { shim: shim!, state: state.path })).toEqual([])
     })
   } finally {
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
     folder.remove()
   }
@@ -80,9 +81,9 @@ async function crashEverywhere(
     const signal = await crash(file, state, entries)
     if (signal === null) return entries
     expect(signal).toBe('SIGKILL')
-    const [condition] = await pruneLabs({ shim: shim!, state })
+    const [condition] = await pruneLabs(FEATURES, { shim: shim!, state })
     // Behind the last entry the lab is up, which is no reason to take it down.
-    if (condition?.condition === 'whole') await pruneLabs({ shim: shim!, state, all: true })
+    if (condition?.condition === 'whole') await pruneLabs(FEATURES, { shim: shim!, state, all: true })
     await leavesNothing()
   }
   throw new Error('the lab never came up')
@@ -104,7 +105,7 @@ describe.skipIf(reason !== '')(
       await withLab('pnchance', 'linux', async (file, state, leavesNothing) => {
         for (let i = 0; i < RANDOM_KILLS; i++) {
           await crash(file, state, 0, 60 + random.below(80))
-          await pruneLabs({ shim: shim!, state, all: true })
+          await pruneLabs(FEATURES, { shim: shim!, state, all: true })
           await leavesNothing()
         }
       })
@@ -126,7 +127,7 @@ describe.skipIf(stackReason !== '')(titled('kill -9 with nodes, then prune', sta
         .replace('{a:', '{x: , a:')
         .replace('[a -- b,', '[x -- a, {segment: lan, members: [a, c]},')
       expect(await crash(file, state, 0)).toBe(null)
-      const lab = (): RunningLab => new RunningLab('pnchange', shim!, state)
+      const lab = (): RunningLab => new RunningLab(FEATURES, 'pnchange', shim!, state)
       const old = lab().process('a')!.pid
       let entries = 1
       for (let signal: string | null = 'SIGKILL'; signal !== null; entries += 4) {
@@ -142,8 +143,8 @@ describe.skipIf(stackReason !== '')(titled('kill -9 with nodes, then prune', sta
       expect(entries).toBeGreaterThan(10)
       expect((await pingAllPairs(lab())).filter(({ isReached }) => !isReached)).toEqual([])
       expect(lab().process('a')!.pid).toBe(old)
-      expect(await pruneLabs({ shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
-      await pruneLabs({ shim: shim!, state, all: true })
+      expect(await pruneLabs(FEATURES, { shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
+      await pruneLabs(FEATURES, { shim: shim!, state, all: true })
       await leavesNothing()
     })
   })
@@ -151,7 +152,7 @@ describe.skipIf(stackReason !== '')(titled('kill -9 with nodes, then prune', sta
   it('of a node, when all was well', async () => {
     await withLab('pnkill', 'stack', async (file, state, leavesNothing) => {
       expect(await crash(file, state, 0)).toBe(null)
-      expect(await pruneLabs({ shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
+      expect(await pruneLabs(FEATURES, { shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
       const [record] = summarize(readJournal(new LabDirectory('pnkill', state).journal)).allProcesses
       process.kill(record!.pid, 'SIGKILL')
       // The kernel ends it when it gets to it.

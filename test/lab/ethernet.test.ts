@@ -5,7 +5,8 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
 import { controlAnswers } from '../../src/lab/netns/health.ts'
@@ -89,13 +90,13 @@ describe.skipIf(reason !== '')(titled('a lab on Ethernet', reason), () => {
     state = temporaryState()
   })
   afterEach(async () => {
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
   })
 
   it('all reach each other, over switches and through stacks that route', async () => {
-    await bringUp(parseLab('pxe.yaml', ETHERNET_LAB), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pxe', shim!, state.path)
+    await bringUp(FEATURES, parseLab('pxe.yaml', ETHERNET_LAB), { shim: shim!, state: state.path })
+    const lab = new RunningLab(FEATURES, 'pxe', shim!, state.path)
     const results = await pingAllPairs(lab)
     expect(results.filter(({ isReached }) => !isReached)).toEqual([])
     expect(results).toHaveLength(6 * 5 * 2)
@@ -124,10 +125,10 @@ nodes:
 links: [a -- s1, b -- s1, host -- s1]`
     const said: string[] = []
     const say = (line: string): void => void said.push(line)
-    await bringUp(parseLab('pxc.yaml', text), { shim: shim!, state: state.path, say })
+    await bringUp(FEATURES, parseLab('pxc.yaml', text), { shim: shim!, state: state.path, say })
     expect(said.join('\n')).toMatch(/b is healthy: process \d+ at eth0 10\.5\.0\.2$/m)
     expect(said.join('\n')).toMatch(/s1 is healthy: process \d+$/m)
-    const results = await pingAllPairs(new RunningLab('pxc', shim!, state.path))
+    const results = await pingAllPairs(new RunningLab(FEATURES, 'pxc', shim!, state.path))
     expect(results.map(({ isReached }) => isReached)).toEqual(Array(6).fill(true))
     const told = (command: string): string =>
       run('env', [`PUTNEXT_STATE_DIR=${state.path}`, process.execPath, CLI, 'lab', command, 'pxc']).text
@@ -154,8 +155,8 @@ nodes:
   a: { addresses: [10.5.0.1/24, 'fd05::1/64'] }
   host: { kind: linux, addresses: [10.5.0.2/24, 'fd05::2/64'] }
 links: [a -- host]`
-    await bringUp(parseLab('pxd.yaml', text), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pxd', shim!, state.path)
+    await bringUp(FEATURES, parseLab('pxd.yaml', text), { shim: shim!, state: state.path })
+    const lab = new RunningLab(FEATURES, 'pxd', shim!, state.path)
     const onHost = (...words: string[]): string => run('ip', ['-n', 'pxd-host', ...words]).text
     const add = (): void => {
       for (const address of ['10.5.0.1/24', 'fd05::1/64']) onHost('address', 'add', address, 'dev', 'eth0')
@@ -198,8 +199,8 @@ name: pxm
 ethernet: true
 nodes: { a: , r: , b: { services: [echo] } }
 links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
-    await bringUp(parseLab('pxm.yaml', text), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pxm', shim!, state.path)
+    await bringUp(FEATURES, parseLab('pxm.yaml', text), { shim: shim!, state: state.path })
+    const lab = new RunningLab(FEATURES, 'pxm', shim!, state.path)
     const memory = lab.directory.memory
     const to = cidrAddress(lab.topology.nodes[2]!.addresses[0]!)
     const asking = new ControlClient(lab.directory.socket('a'))
@@ -221,7 +222,7 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
     expect(bypass!['frames-out']).toBeGreaterThan(100)
     expect(impair!['out-lost']).toBeGreaterThan(0)
     expect(existsSync(memory)).toBe(true)
-    await removeLab(lab.directory, shim!)
+    await removeLab(FEATURES, lab.directory, shim!)
     expect(existsSync(memory)).toBe(false)
   })
 
@@ -233,8 +234,8 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
 name: pxm
 nodes: { a: { kind: linux }, r: { kind: linux } }
 links: [{ endpoints: [a, r], mtu: 9000 }]`
-    await bringUp(parseLab('pxm.yaml', text), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pxm', shim!, state.path)
+    await bringUp(FEATURES, parseLab('pxm.yaml', text), { shim: shim!, state: state.path })
+    const lab = new RunningLab(FEATURES, 'pxm', shim!, state.path)
     for (const [i, name] of ['a', 'r'].entries()) {
       const memory = { folder: state.path, out: i, in: 1 - i }
       const link = { name: 'eth0', driver: 'ethernet', device: 'eth0', mtu: 9_000, memory }
@@ -256,8 +257,8 @@ links: [{ endpoints: [a, r], mtu: 9000 }]`
       '- host -- s2',
       `- { endpoints: [host, s2], ${bad} }`,
     )
-    await bringUp(parseLab('pxe.yaml', text), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pxe', shim!, state.path)
+    await bringUp(FEATURES, parseLab('pxe.yaml', text), { shim: shim!, state: state.path })
+    const lab = new RunningLab(FEATURES, 'pxe', shim!, state.path)
     const lost = await unreached(lab)
     expect(lost.length).toBe(2 * (5 + 4 + 5 + 4))
     expect(lost.every(pair => /\b(a|host)\b/.test(pair))).toBe(true)

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { killNode } from '../../src/lab/netns/node-faults.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
@@ -100,7 +101,7 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
   const programs: ChildProcess[] = []
   afterEach(async () => {
     for (const program of programs.splice(0)) program.kill()
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
   })
 
@@ -157,8 +158,11 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
   it('requests: two of four servers are killed under load, and no client notices', async () => {
     const folder = join(state.path, 'www')
     mkdirSync(folder)
-    await bringUp(parseLab('farm.yaml', labOf('requests', folder)), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pnfarm', shim!, state.path)
+    await bringUp(FEATURES, parseLab('farm.yaml', labOf('requests', folder)), {
+      shim: shim!,
+      state: state.path,
+    })
+    const lab = new RunningLab(FEATURES, 'pnfarm', shim!, state.path)
     const front = new ControlClient(lab.directory.socket('front'))
     const serving = async (count: number): Promise<boolean> => {
       const { farms } = await front.farm()
@@ -202,8 +206,11 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
     async mode => {
       const folder = join(state.path, 'www')
       mkdirSync(folder)
-      await bringUp(parseLab('farm.yaml', labOf(mode, folder)), { shim: shim!, state: state.path })
-      const lab = new RunningLab('pnfarm', shim!, state.path)
+      await bringUp(FEATURES, parseLab('farm.yaml', labOf(mode, folder)), {
+        shim: shim!,
+        state: state.path,
+      })
+      const lab = new RunningLab(FEATURES, 'pnfarm', shim!, state.path)
       const front = new ControlClient(lab.directory.socket('front'))
       const serving = async (count: number): Promise<boolean> => {
         const { farms } = await front.farm()

@@ -5,7 +5,8 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { type PlayedReports, playableEvents } from '../../src/lab/play/play.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
@@ -178,5 +179,5 @@ it.each([
   ['iperf a k for=500ms', /whole seconds: change "for=", or use the event flows/],
 ])('refuses "%s" before the start', (event, message) => {
   const text = `{version: 1, name: x, nodes: {a: {}, a2: {}, k: {kind: linux}}, links: [a -- k, a -- a2], events: [{at 0s: "${event}"}, {at 1s: pause k}]}`
-  expect(() => playableEvents(parseLab('lab.yaml', text, { mode: 'netns' }))).toThrow(message)
+  expect(() => playableEvents(FEATURES, parseLab('lab.yaml', text, { mode: 'netns' }))).toThrow(message)
 })

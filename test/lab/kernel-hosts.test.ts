@@ -7,8 +7,9 @@ import { join } from 'node:path'
 import { Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { namespaceRecorder } from '../../src/lab/capture/of-namespace.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { isAlive, isPaused, recordOf } from '../../src/lab/state/marks.ts'
@@ -134,7 +135,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
   })
 
   it('count the frames that a capture had no room for', async () => {
-    const record = namespaceRecorder(new RunningLab('pnhosts', shim!, STATE), 'pc', { snaplen: 64 })
+    const record = namespaceRecorder(new RunningLab(FEATURES, 'pnhosts', shim!, STATE), 'pc', { snaplen: 64 })
     const sink = new Writable({ write: (_bytes, _encoding, done) => done() })
     // Nothing is read meanwhile. The loopback shows 4,000 frames of 60 kB, and the buffer holds 64 MiB.
     const flood = (): void =>
@@ -146,7 +147,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
   })
 
   it('are captured and powered off from the page, and then forward nothing', async () => {
-    const lab = new RunningLab('pnhosts', shim!, STATE)
+    const lab = new RunningLab(FEATURES, 'pnhosts', shim!, STATE)
     const { controls } = new NamespaceFeed(lab)
     const chunks = controls.capture({ node: 'pc', stream: '', module: '' }, new AbortController().signal)
     const reader = chunks[Symbol.asyncIterator]()
@@ -164,7 +165,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
   })
 
   it('ping from the page', async () => {
-    const feed = new NamespaceFeed(new RunningLab('pnhosts', shim!, STATE))
+    const feed = new NamespaceFeed(new RunningLab(FEATURES, 'pnhosts', shim!, STATE))
     const ended = new AbortController()
     let shown = ''
     const running = feed.run(entries => {
@@ -261,8 +262,8 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
 
   it('that never get ready show the output of their check', async () => {
     const topology = parseLab('bad.yaml', other('ready: "echo $((6 * 7)); false"'))
-    await expect(bringUp(topology, { shim: shim!, state: STATE, healthTimeoutMs: 1 })).rejects.toThrow(
-      /not ready.*42/s,
-    )
+    await expect(
+      bringUp(FEATURES, topology, { shim: shim!, state: STATE, healthTimeoutMs: 1 }),
+    ).rejects.toThrow(/not ready.*42/s)
   })
 })

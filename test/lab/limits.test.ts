@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import type { ConnectionEntry } from '../../src/node/watch/entries.ts'
 import { limitOf } from '../../src/node/watch/tcp-limit.ts'
@@ -116,7 +117,7 @@ describe.skipIf(reason !== '')(titled('limits of kernel hosts', reason), () => {
   })
 
   it('are named by the same rules as those of stacks', async () => {
-    const source = new NamespaceFeed(new RunningLab('pnlimits', shim!, join(folder.path, 's')))
+    const source = new NamespaceFeed(new RunningLab(FEATURES, 'pnlimits', shim!, join(folder.path, 's')))
     const feed = new FollowedFeed(source)
     const sampleOf = (port: number, matches: (one: ConnectionEntry) => boolean): Promise<ConnectionEntry> =>
       feed.one('connection', one => one.remote.endsWith(`:${port}`) && matches(one))

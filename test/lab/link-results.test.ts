@@ -5,7 +5,8 @@ import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { runInForeground } from '../../src/lab/inproc/inproc-foreground.ts'
 import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { type PlayedReports, playEvents } from '../../src/lab/play/play.ts'
@@ -64,10 +65,16 @@ it('keeps the figures of a sender that restarts, in one process', async () => {
   const [say, { signal }] = [() => {}, over]
   let reports!: PlayedReports
   const onUp = async (lab: InprocLab): Promise<void> => {
-    reports = await playEvents(topology, { running: null, apply: event => lab.perform(event) }, say, signal)
+    reports = await playEvents(
+      FEATURES,
+      topology,
+      { running: null, apply: event => lab.perform(event) },
+      say,
+      signal,
+    )
     over.abort()
   }
-  await runInForeground(topology, { say, signal, onUp })
+  await runInForeground(FEATURES, topology, { say, signal, onUp })
   expectEveryDatagram(reports as Required<PlayedReports>)
   const [forth, back] = reports.links!
   expect(forth!.seconds).toBeGreaterThan(back!.seconds / 2)

@@ -5,6 +5,7 @@ import { appendFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { type LabFileInput, startLab } from '../../src/entry/lab.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { LabJournal, readSummary } from '../../src/lab/state/journal.ts'
@@ -99,13 +100,15 @@ describe.skipIf(reason !== '')(titled('a lab that lives long', reason), () => {
     const runner = spawn(process.execPath, ['--input-type=module', '-e', program])
     onTestFinished(() => void runner.kill('SIGKILL'))
     await once(runner.stdout, 'data')
-    expect(await pruneLabs({ shim })).toMatchObject([{ name: 'orphan', condition: 'whole', removal: null }])
+    expect(await pruneLabs(FEATURES, { shim })).toMatchObject([
+      { name: 'orphan', condition: 'whole', removal: null },
+    ])
     const keeper = readSummary(new LabDirectory('orphan').journal).owner!
     process.kill(runner.pid!, 'SIGSTOP')
     process.kill(keeper.pid, 'SIGKILL')
     runner.kill('SIGKILL')
     await until(() => !isAlive(keeper))
-    expect(await pruneLabs({ shim })).toMatchObject([
+    expect(await pruneLabs(FEATURES, { shim })).toMatchObject([
       { condition: 'orphaned', removal: { namespaces: expect.any(Number) } },
     ])
     expect(hostState(shim!, 'orphan', state.path)).toEqual({

@@ -5,7 +5,8 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
@@ -72,12 +73,15 @@ describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason)
 
   beforeAll(async () => {
     state = temporaryState()
-    await bringUp(parseLab('names.yaml', labOf(state.path)), { shim: shim!, state: state.path })
+    await bringUp(FEATURES, parseLab('names.yaml', labOf(state.path)), {
+      shim: shim!,
+      state: state.path,
+    })
     await listed('greeter/web')
   })
   afterAll(async () => {
     for (const child of children) child.kill('SIGKILL')
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
   })
 
@@ -118,7 +122,9 @@ describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason)
   })
 
   it('sockets ask a server that is not ours: by the second one, over TCP, and for what is not there', async () => {
-    const abroad = new ControlClient(new RunningLab('pnnames', shim!, state.path).directory.socket('abroad'))
+    const abroad = new ControlClient(
+      new RunningLab(FEATURES, 'pnnames', shim!, state.path).directory.socket('abroad'),
+    )
     expect(await abroad.findName('www', 4)).toEqual(['10.5.0.80'])
     expect(await abroad.findName('alias.example', 0)).toEqual(['10.5.0.80', 'fd77::80'])
     expect([...(await abroad.findName('many', 4))!].sort()).toEqual([...MANY].sort())

@@ -4,8 +4,9 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { timesTo } from '../../src/lab/base/reach.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
 import { execInNode } from '../../src/lab/netns/exec.ts'
@@ -64,14 +65,14 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
   let before: HostState
   const topology: Topology = parseLab('pnt.yaml', TEXT)
   const options = () => ({ shim: shim!, state: state.path })
-  const lab = (): RunningLab => new RunningLab('pnt', shim!, state.path)
+  const lab = (): RunningLab => new RunningLab(FEATURES, 'pnt', shim!, state.path)
 
   beforeEach(() => {
     state = temporaryState()
     before = hostState(shim!, 'pnt', state.path)
   })
   afterEach(async () => {
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     expect(hostState(shim!, 'pnt', state.path)).toEqual(before)
     state.remove()
   })
@@ -83,23 +84,23 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
     Array.from({ length: 60 }).some(() => reaches(from, to, 1))
 
   it('up is seen by ip netns, twice is a no-op that says so, down leaves nothing and may be repeated', async () => {
-    expect(await bringUp(topology, options())).toBe('up')
+    expect(await bringUp(FEATURES, topology, options())).toBe('up')
     const made = ['pnt-a', 'pnt-b', 'pnt-c', 'pnt-d', 'pnt-fabric']
     expect(hostState(shim!, 'pnt', state.path).namespaces).toEqual(made)
     expect(run('ip', ['netns']).text).toContain('pnt-a')
-    expect(await bringUp(topology, options())).toBe('already')
+    expect(await bringUp(FEATURES, topology, options())).toBe('already')
     const other = parseLab('pnt.yaml', TEXT.replace('1400', '1500'))
-    await expect(bringUp(other, options())).rejects.toMatchObject({ code: 'ERR_ALREADY' })
+    await expect(bringUp(FEATURES, other, options())).rejects.toMatchObject({ code: 'ERR_ALREADY' })
     const directory = new LabDirectory('pnt', state.path)
-    expect(await removeLab(directory, shim!)).toEqual({ processes: 0, namespaces: 5, foreign: [] })
-    expect(await removeLab(directory, shim!)).toEqual({ processes: 0, namespaces: 0, foreign: [] })
+    expect(await removeLab(FEATURES, directory, shim!)).toEqual({ processes: 0, namespaces: 5, foreign: [] })
+    expect(await removeLab(FEATURES, directory, shim!)).toEqual({ processes: 0, namespaces: 0, foreign: [] })
     expect(hostState(shim!, 'pnt', state.path)).toEqual(before)
   })
 
   it.skipIf(noPing !== '')(
     titled('every pair of hosts talks, both families, over links and the segment', noPing),
     async () => {
-      await bringUp(topology, options())
+      await bringUp(FEATURES, topology, options())
       for (const from of topology.nodes)
         for (const to of topology.nodes)
           for (const address of to.addresses)
@@ -112,7 +113,7 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
   )
 
   it('commands run with forwarding on, programs run in a namespace, the kernel has the TCP that was asked for', async () => {
-    await bringUp(topology, options())
+    await bringUp(FEATURES, topology, options())
     expect(run('cat', [new LabDirectory('pnt', state.path).log('a')]).text).toBe('hello from 1\n')
     expect(await execInNode(lab(), 'b', ['sh', '-c', 'exit 7'], undefined, { stdio: 'ignore' })).toBe(7)
     const congestion = ['netns', 'exec', 'pnt-b', 'cat', '/proc/sys/net/ipv4/tcp_congestion_control']
@@ -131,14 +132,16 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
       parseLab('pnt.yaml', `version: 1\nname: pnt\nnodes: { ${names.map(server).join(', ')} }`)
     const bystander = spawn('sleep', ['300'], { env: {}, stdio: 'ignore' })
     try {
-      await bringUp(text('a', 'b'), options())
+      await bringUp(FEATURES, text('a', 'b'), options())
       const [a, b] = ['a', 'b'].map(
         name => recordOf(Number(readFileSync(join(state.path, 'pnt', `${name}.pid`), 'utf8')))!,
       )
       expect([a!, b!].map(isAlive)).toEqual([true, true])
-      expect(await reconfigure(text('a'), options())).toBe('changed')
+      expect(await reconfigure(FEATURES, text('a'), options())).toBe('changed')
       expect([a!, b!].map(isAlive)).toEqual([true, false])
-      expect(await removeLab(new LabDirectory('pnt', state.path), shim!)).toMatchObject({ processes: 1 })
+      expect(await removeLab(FEATURES, new LabDirectory('pnt', state.path), shim!)).toMatchObject({
+        processes: 1,
+      })
       expect(isAlive(a!)).toBe(false)
       expect(isAlive(recordOf(bystander.pid!)!)).toBe(true)
     } finally {
@@ -147,7 +150,7 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
   })
 
   it('a node knows its own name and those of the others', async () => {
-    await bringUp(topology, options())
+    await bringUp(FEATURES, topology, options())
     const told = join(state.path, 'pnt', 'told')
     const script = `{ hostname; getent ahostsv4 c | head -1; getent ahostsv6 a.pnt | head -1; } >${told}`
     expect(await execInNode(lab(), 'b', ['sh', '-c', script], undefined, { stdio: 'ignore' })).toBe(0)
@@ -157,7 +160,7 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
 
   it('all pairs ask each other: kernel hosts and stacks', async () => {
     const text = 'version: 1\nname: pnt\nnodes: { a: , b: , c: { kind: linux } }\nlinks: [a -- b, b -- c]'
-    await bringUp(parseLab('pnt.yaml', text), options())
+    await bringUp(FEATURES, parseLab('pnt.yaml', text), options())
     const results = await pingAllPairs(lab())
     expect(results).toHaveLength(12)
     expect(results.filter(({ isReached }) => !isReached)).toEqual([])
@@ -171,7 +174,7 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
     const firstPings = dropChosen('packet.icmpType === (packet.family === 4 ? 8 : 128)', [1])
     const text = `version: 1\nname: pnt\nnodes: { a: , b: , c: }
 links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
-    await bringUp(parseLab('pnt.yaml', text), options())
+    await bringUp(FEATURES, parseLab('pnt.yaml', text), options())
     const results = await pingAllPairs(lab())
     expect(results.filter(({ isReached }) => !isReached)).toEqual([])
     const overLink = results.filter(({ from, to }) => [from, to].includes('a'))
@@ -183,7 +186,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
 
   it('a killed node resets idle connections and refuses new ones; one that lost its power says nothing', async () => {
     const text = 'version: 1\nname: pnt\nnodes: { a: { services: [echo] }, b: }\nlinks: [a -- b]'
-    await bringUp(parseLab('pnt.yaml', text), options())
+    await bringUp(FEATURES, parseLab('pnt.yaml', text), options())
     const guards = (): number => markedProcesses(lab().place.site.mark).filter(guardedBy).length
     const open = (): Socket => connectInside(shim!, 'pnt-b', '10.77.1.2', 7)
     const failure = async (socket: Socket): Promise<unknown> => (await once(socket, 'error'))[0].code
@@ -209,16 +212,18 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
         `version: 1\nname: pnt\nnodes: { a: { services: [${services}] }, b: ${more} }\nlinks: [{ endpoints: [a, b], impair: { delay: ${impair} } }]`,
       )
     const pids = (): number[] => ['a', 'b'].map(name => lab().process(name)!.pid)
-    await bringUp(text('echo', '1ms'), options())
+    await bringUp(FEATURES, text('echo', '1ms'), options())
     const before = pids()
-    expect(await reconfigure(text('echo', '1ms'), options())).toBe('already')
-    expect(await reconfigure(text('echo', '7ms'), options())).toBe('changed')
+    expect(await reconfigure(FEATURES, text('echo', '1ms'), options())).toBe('already')
+    expect(await reconfigure(FEATURES, text('echo', '7ms'), options())).toBe('changed')
     expect(pids()).toEqual(before)
     expect((await labStatus(lab())).links[0]!.impair).toEqual({ delay: '7ms' })
-    expect(await reconfigure(text('echo, discard', '7ms'), options())).toBe('changed')
+    expect(await reconfigure(FEATURES, text('echo, discard', '7ms'), options())).toBe('changed')
     const after = pids()
     expect([after[0] === before[0], after[1] === before[1]]).toEqual([false, true])
-    expect(await reconfigure(text('echo', '7ms', ', c: { kind: linux }'), options())).toBe('changed')
+    expect(await reconfigure(FEATURES, text('echo', '7ms', ', c: { kind: linux }'), options())).toBe(
+      'changed',
+    )
     expect((await labStatus(lab())).nodes).toHaveLength(3)
   })
 
@@ -232,7 +237,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
       return `${data}`
     }
     const text = `version: 1\nname: pnt\nnodes: { a: { services: [echo], ports: [${port}:7] } }\nlinks: []`
-    await bringUp(parseLab('pnt.yaml', text), options())
+    await bringUp(FEATURES, parseLab('pnt.yaml', text), options())
     expect(await ask()).toBe('hello')
     const hasIpv6 = missing('::1') === ''
     if (hasIpv6) expect(await ask('::1')).toBe('hello')
@@ -247,7 +252,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
     mkdirSync(files, { recursive: true })
     try {
       writeFileSync(`${files}/hostname`, 'b of pnt\n')
-      await bringUp(topology, options())
+      await bringUp(FEATURES, topology, options())
       const told = join(state.path, 'pnt', 'told')
       const script = `{ ls /sys/class/net; cat /etc/hostname; } >${told}`
       expect(await execInNode(lab(), 'b', ['sh', '-c', script], undefined, { stdio: 'ignore' })).toBe(0)
@@ -258,7 +263,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
   })
 
   it.skipIf(noPing !== '')(titled('links are cut and joined, groups parted and healed', noPing), async () => {
-    await bringUp(topology, options())
+    await bringUp(FEATURES, topology, options())
     setLink(lab(), 'a--b', 'down')
     expect(reaches('a', '10.77.2.2', 1)).toBe(false)
     expect((await labStatus(lab())).links[0]!.state).toBe('down')
@@ -277,7 +282,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
 
   it('a command that fails takes all back, and says which and why', async () => {
     const bad = parseLab('pnt.yaml', TEXT.replace('echo hello', 'echo no such luck; exit 3; echo'))
-    const error = await bringUp(bad, options()).then(
+    const error = await bringUp(FEATURES, bad, options()).then(
       () => null,
       (caught: unknown) => caught as StackError,
     )
@@ -291,7 +296,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
     const controller = new AbortController()
     const reasonGiven = new Error('enough')
     let entries = 0
-    const promise = bringUp(topology, {
+    const promise = bringUp(FEATURES, topology, {
       ...options(),
       signal: controller.signal,
       onJournal: () => {
@@ -305,7 +310,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
   it("a namespace of somebody else's with a name of ours is refused, and still there afterwards", async () => {
     createNamespace(shim!, 'pnt-c')
     try {
-      await expect(bringUp(topology, options())).rejects.toMatchObject({ code: 'ERR_ALREADY' })
+      await expect(bringUp(FEATURES, topology, options())).rejects.toMatchObject({ code: 'ERR_ALREADY' })
       expect(namespaceExists('pnt-c')).toBe(true)
       expect(hostState(shim!, 'pnt', state.path).namespaces).toEqual(['pnt-c'])
     } finally {
@@ -314,12 +319,14 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
   })
 
   it("prune leaves whole labs alone, and namespaces that were made anew under a lab's name", async () => {
-    await bringUp(topology, options())
-    expect(await pruneLabs(options())).toMatchObject([{ name: 'pnt', condition: 'whole', removal: null }])
+    await bringUp(FEATURES, topology, options())
+    expect(await pruneLabs(FEATURES, options())).toMatchObject([
+      { name: 'pnt', condition: 'whole', removal: null },
+    ])
     deleteNamespace(shim!, 'pnt-d')
     createNamespace(shim!, 'pnt-d')
     run('ip', ['netns', 'exec', 'pnt-d', 'ip', 'link', 'set', 'lo', 'up'])
-    const [pruned] = await pruneLabs({ ...options(), all: true })
+    const [pruned] = await pruneLabs(FEATURES, { ...options(), all: true })
     expect(pruned!.removal).toMatchObject({ foreign: ['pnt-d'] })
     expect(hostState(shim!, 'pnt', state.path).namespaces).toEqual(['pnt-d'])
     deleteNamespace(shim!, 'pnt-d')
@@ -341,7 +348,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
       namespaces: ['pnt-a', 'pnt-b'],
       processes: [expect.any(String)],
     })
-    const [pruned] = await pruneLabs(options())
+    const [pruned] = await pruneLabs(FEATURES, options())
     expect(pruned).toMatchObject({
       condition: 'half made',
       error: '',
@@ -365,14 +372,14 @@ describe.skipIf(stackReason !== '')(titled('a long chain of nodes in namespaces'
     const said: string[] = []
     try {
       const options = { shim: shim!, state: state.path, say: (line: string) => said.push(line) }
-      expect(await bringUp(parseLab('chain.yaml', text), options)).toBe('up')
+      expect(await bringUp(FEATURES, parseLab('chain.yaml', text), options)).toBe('up')
       expect(said).toContain(`${names.length} of ${names.length} nodes answer`)
-      const lab = new RunningLab('pnchain', shim!, state.path)
+      const lab = new RunningLab(FEATURES, 'pnchain', shim!, state.path)
       expect((await labStatus(lab)).nodes.filter(node => !node.healthy)).toEqual([])
       const far = [`10.77.${names.length}.2`, `fd77:${names.length.toString(16)}::2`]
       expect(await timesTo(shim!, lab.namespacePath('n0'), far, 60_000)).not.toContain(null)
     } finally {
-      await pruneLabs({ shim: shim!, state: state.path, all: true })
+      await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
       expect(hostState(shim!, 'pnchain', state.path)).toEqual(before)
       state.remove()
     }

@@ -1,6 +1,7 @@
 /** A lab that is too large for its share of the kernel's neighbour table. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { setLink } from '../../src/lab/netns/link-faults.ts'
 import { killNode, startAgain } from '../../src/lab/netns/node-faults.ts'
@@ -18,7 +19,7 @@ const [BY_COMMAND, BY_KEY] = ['02:00:00:00:00:0a', '02:00:00:00:00:0b']
 
 describe.skipIf(reason !== '')(titled('neighbours in a large lab', reason), () => {
   let state = NO_STATE
-  const lab = (): RunningLab => new RunningLab('pnb', shim!, state.path)
+  const lab = (): RunningLab => new RunningLab(FEATURES, 'pnb', shim!, state.path)
   const file = (last: number, more = ''): Topology =>
     parseLab(
       'f',
@@ -37,10 +38,10 @@ describe.skipIf(reason !== '')(titled('neighbours in a large lab', reason), () =
 
   beforeAll(async () => {
     state = temporaryState()
-    await bringUp(file(6), { shim: shim!, state: state.path })
+    await bringUp(FEATURES, file(6), { shim: shim!, state: state.path })
   })
   afterAll(async () => {
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
   })
 
@@ -48,7 +49,7 @@ describe.skipIf(reason !== '')(titled('neighbours in a large lab', reason), () =
     expect(await counted()).not.toEqual([])
     expect(ip('h2', 'neighbour')).not.toContain('extern_learn')
     ip('h2', `neighbour replace 10.78.1.1 dev eth0 lladdr ${BY_COMMAND} nud permanent`)
-    await reconfigure(file(7), { shim: shim!, state: state.path })
+    await reconfigure(FEATURES, file(7), { shim: shim!, state: state.path })
     expect(await counted()).toEqual([])
     expect(ip('h2', 'neighbour show 10.78.1.1')).toContain('PERMANENT')
     expect(ip('h7', 'neighbour show 10.78.1.1')).toContain(BY_COMMAND)
@@ -67,7 +68,7 @@ describe.skipIf(reason !== '')(titled('neighbours in a large lab', reason), () =
   })
 
   it('follow a changed "mac"', async () => {
-    await reconfigure(file(7, `at: {h3: {mac: "${BY_KEY}"}}`), { shim: shim!, state: state.path })
+    await reconfigure(FEATURES, file(7, `at: {h3: {mac: "${BY_KEY}"}}`), { shim: shim!, state: state.path })
     expect(ip('h3', 'link show eth0')).toContain(BY_KEY)
     await until(() => ip('h4', 'neighbour show 10.78.1.3').includes(BY_KEY), 'the announcement')
     expect(await counted()).toEqual([])

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { type LabFileInput, type StartedLab, startLab } from '../../src/entry/lab.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { isAlive, isPaused, recordOf } from '../../src/lab/state/marks.ts'
@@ -166,7 +167,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'] as const)(titled('tools 
   })
 
   it('the timeline has each packet of a Linux program once on each link', async () => {
-    const feed = new FollowedFeed(new NamespaceFeed(new RunningLab(lab.name, shim!, state.path)))
+    const feed = new FollowedFeed(new NamespaceFeed(new RunningLab(FEATURES, lab.name, shim!, state.path)))
     for (const name of ['a', 'r', 'b']) await feed.one('plumbing', ({ node }) => node === name)
     await send('a', 'b', 5000)
     await send('a', 'b', 5001)

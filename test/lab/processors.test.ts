@@ -1,6 +1,7 @@
 /** Nodes of labs in namespaces that have several processors. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { impairLink } from '../../src/lab/netns/live-impairments.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
@@ -18,14 +19,14 @@ describe.skipIf(reason !== '')(titled('a lab with several processors in a node',
     state = temporaryState()
   })
   afterEach(async () => {
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
   })
 
   it.each([false, true])('it is reached, and a fault cuts it off (ethernet: %s)', async ethernet => {
     const text = `{version: 1, name: pxp, ethernet: ${ethernet}, nodes: {a: {processors: 2}, b: {}}, links: [a -- b]}`
-    await bringUp(parseLab('pxp.yaml', text), { shim: shim!, state: state.path })
-    const lab = new RunningLab('pxp', shim!, state.path)
+    await bringUp(FEATURES, parseLab('pxp.yaml', text), { shim: shim!, state: state.path })
+    const lab = new RunningLab(FEATURES, 'pxp', shim!, state.path)
     const client = new ControlClient(lab.directory.socket('a'))
     expect((await client.status()).processors).toHaveLength(2)
     expect((await pingAllPairs(lab)).filter(({ isReached }) => !isReached)).toEqual([])

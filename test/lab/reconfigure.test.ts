@@ -4,8 +4,9 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { isHealthy } from '../../src/lab/inspect/ill-health.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
@@ -32,7 +33,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
   let state = NO_STATE
   let before: HostState
   let socket: Duplex | null = null
-  const lab = (): RunningLab => new RunningLab(LAB, shim!, state.path)
+  const lab = (): RunningLab => new RunningLab(FEATURES, LAB, shim!, state.path)
   const options = (more: Partial<UpOptions> = {}): UpOptions => ({ shim: shim!, state: state.path, ...more })
   const client = (node: string): ControlClient => new ControlClient(lab().directory.socket(node))
   const pids = (...names: string[]): number[] => names.map(name => lab().process(name)!.pid)
@@ -44,7 +45,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
   afterEach(async () => {
     socket?.destroy()
     socket = null
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     expect(hostState(shim!, LAB, state.path)).toEqual(before)
     state.remove()
   })
@@ -73,6 +74,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     async ethernet => {
       const a = 'a: { services: [echo] }'
       await bringUp(
+        FEATURES,
         file(ethernet, `{ ${a}, b: , z: , k: { kind: linux } }`, '[a -- b, b -- z, b -- k]'),
         options(),
       )
@@ -85,15 +87,15 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
         `{ new: , ${a}, b: , z: , k: { kind: linux } }`,
         '[b -- new, a -- b, b -- z, b -- k, { segment: lan, members: [new, k] }]',
       )
-      expect(await reconfigure(more, options())).toBe('changed')
+      expect(await reconfigure(FEATURES, more, options())).toBe('changed')
       await echo('a node more')
       const [address] = (await client('a').status()).hosts['new']!
       expect(await client('a').reach([address!], REACH_MS)).not.toContain(null)
       expect(await unreached()).toEqual([])
 
-      await applyEvent(lab(), readEvent('at 0s', 'cut z--a:7', lab().topology))
+      await applyEvent(lab(), readEvent(FEATURES, 'at 0s', 'cut z--a:7', lab().topology))
       const less = file(ethernet, `{ ${a}, b: , k: { kind: linux } }`, '[a -- b, a -- k, b -- k]')
-      expect(await reconfigure(less, options())).toBe('changed')
+      expect(await reconfigure(FEATURES, less, options())).toBe('changed')
       await echo('two nodes less, and a link more')
       expect(JSON.stringify(await client('a').plumbing())).not.toContain('z--a:7')
       expect(pids('a', 'b')).toEqual(old)
@@ -104,7 +106,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
       expect(await interfacesOf('b')).toEqual(['eth0', 'eth2'])
       expect(readdirSync(lab().directory.path).filter(name => /^(new|z)\b/.test(name))).toEqual([])
       expect(readdirSync(lab().directory.memory)).toHaveLength(2)
-      expect(await reconfigure(less, options())).toBe('already')
+      expect(await reconfigure(FEATURES, less, options())).toBe('already')
     },
   )
 
@@ -119,11 +121,15 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
   it('a switch gets a member, and a segment too, while others talk through them', async () => {
     const nodes = (more: string): string =>
       `{ ${more} s: { kind: switch }, a: { services: [echo] }, b: , c: { kind: linux } }`
-    await bringUp(file(true, nodes(''), '[a -- s, b -- s, { segment: lan, members: [a, c] }]'), options())
+    await bringUp(
+      FEATURES,
+      file(true, nodes(''), '[a -- s, b -- s, { segment: lan, members: [a, c] }]'),
+      options(),
+    )
     await connect('b', 'a')
     const old = pids('s', 'a', 'b')
     const links = '[new -- s, a -- s, b -- s, { segment: lan, members: [new, a, c] }]'
-    expect(await reconfigure(file(true, nodes('new: ,'), links), options())).toBe('changed')
+    expect(await reconfigure(FEATURES, file(true, nodes('new: ,'), links), options())).toBe('changed')
     await echo('still here')
     expect(pids('s', 'a', 'b')).toEqual(old)
     expect(await unreached()).toEqual([])
@@ -148,7 +154,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
         `{ s: { kind: switch }, b: , k: { kind: linux }, ${name}: {${own}}, h${name}: { kind: linux${ofHost} } }`,
         `[b -- s, k -- s, ${name} -- s, h${name} -- s]`,
       )
-    await bringUp(change('c'), options())
+    await bringUp(FEATURES, change('c'), options())
     const addressesOf = (node: string): string[] =>
       lab().topology.links.flatMap(({ ends }) =>
         ends.flatMap(end => (end.node === node ? end.addresses.map(cidrAddress) : [])),
@@ -164,7 +170,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     }
     for (const address of old) expect(fromKernel(address, HANG_S)).toContain(' 0% packet loss')
 
-    expect(await reconfigure(change('d'), options())).toBe('changed')
+    expect(await reconfigure(FEATURES, change('d'), options())).toBe('changed')
     expect(['d', 'hd'].flatMap(addressesOf)).toEqual(old)
     await untilReached(old)
 
@@ -172,20 +178,20 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     const [v4 = '', first = '', , second = ''] = old
     const given = (host: number, v6: string): string =>
       `addresses: [${v4.replace(/\d+$/, `${host}`)}/24, "${v6}/64"]`
-    expect(await reconfigure(change('e', given(20, first), `, ${given(21, second)}`), options())).toBe(
-      'changed',
-    )
+    expect(
+      await reconfigure(FEATURES, change('e', given(20, first), `, ${given(21, second)}`), options()),
+    ).toBe('changed')
     expect(['e', 'he'].flatMap(addressesOf)).toEqual(expect.arrayContaining([first, second]))
     await untilReached([first, second])
   })
 
   it('a module file that does not load stops no node', async () => {
-    await bringUp(file(false, '{ a: { services: [echo] }, b: }', '[a -- b]'), options())
+    await bringUp(FEATURES, file(false, '{ a: { services: [echo] }, b: }', '[a -- b]'), options())
     const old = pids('a', 'b')
     const path = join(state.path, 'broken.mjs')
     writeFileSync(path, 'export const broken = {\n  name: = 1\n}\n')
     const broken = file(false, `{ a: { services: [echo], modules: [${path}] }, b: }`, '[a -- b]')
-    await expect(reconfigure(broken, options())).rejects.toThrow('broken.mjs')
+    await expect(reconfigure(FEATURES, broken, options())).rejects.toThrow('broken.mjs')
     rmSync(path)
     expect(pids('a', 'b')).toEqual(old)
     expect(isHealthy(await labStatus(lab()))).toBe(true)
@@ -194,10 +200,12 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
   it('a change that fails half way is told of, and taken up again', async () => {
     const nodes = (exec: string): string =>
       `{ a: { services: [echo] }, b: , c: { kind: linux, exec: [${exec}], depends_on: { d: healthy } }, d: }`
-    await bringUp(file(false, '{ a: { services: [echo] }, b: }', '[a -- b]'), options())
+    await bringUp(FEATURES, file(false, '{ a: { services: [echo] }, b: }', '[a -- b]'), options())
     await connect('b', 'a')
     const links = '[a -- b, a -- c, b -- d]'
-    await expect(reconfigure(file(false, nodes('"false"'), links), options())).rejects.toThrow('"false"')
+    await expect(reconfigure(FEATURES, file(false, nodes('"false"'), links), options())).rejects.toThrow(
+      '"false"',
+    )
     const status = await labStatus(lab())
     expect(status.nodes.map(({ name, healthy }) => [name, healthy])).toEqual([
       ['a', true],
@@ -207,9 +215,9 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     ])
     pauseNode(lab(), 'b')
     const good = file(false, nodes('"true"'), links)
-    await expect(reconfigure(good, options())).rejects.toMatchObject({ code: 'ERR_BUSY' })
+    await expect(reconfigure(FEATURES, good, options())).rejects.toMatchObject({ code: 'ERR_BUSY' })
     process.kill(pids('b')[0]!, 'SIGCONT')
-    expect(await reconfigure(good, options())).toBe('changed')
+    expect(await reconfigure(FEATURES, good, options())).toBe('changed')
     expect(isHealthy(await labStatus(lab()))).toBe(true)
     await echo('still here')
   })
@@ -221,7 +229,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
       const few = (): Topology => file(ethernet, `{ ${a}, b: }`, '[a -- b]')
       const many = (): Topology =>
         file(ethernet, `{ x: , ${a}, b: }`, '[x -- a, a -- b, { segment: lan, members: [a, b] }]')
-      await bringUp(few(), options())
+      await bringUp(FEATURES, few(), options())
       await connect('b', 'a')
       const old = pids('a', 'b')
       let left = 1
@@ -231,13 +239,13 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
         const onJournal = (): void => {
           if (++entries === left) stop.abort(new Error('stopped'))
         }
-        wasStopped = await reconfigure(many(), options({ onJournal, signal: stop.signal })).then(
+        wasStopped = await reconfigure(FEATURES, many(), options({ onJournal, signal: stop.signal })).then(
           () => false,
           (error: Error) => error.message === 'stopped',
         )
         await echo(`stopped after ${left}`)
         if (wasStopped && left % 2 === 0) {
-          expect(await reconfigure(few(), options())).toBe('changed')
+          expect(await reconfigure(FEATURES, few(), options())).toBe('changed')
           expect(await interfacesOf('a')).toEqual(['eth0'])
         }
       }

@@ -1,8 +1,10 @@
 /** A lab in any mode, for tests that look at its routes and at who reaches whom. */
+
+import { FEATURES } from '../../src/entry/features.ts'
 import { type LabFileInput, type StartedLab, startLab } from '../../src/entry/lab.ts'
+import { startLab as simulate } from '../../src/entry/sim.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
-import { startLab as simulate } from '../../src/lab/sim/start-lab.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import type { LabMode, Topology } from '../../src/lab/topology/topology.ts'
@@ -69,7 +71,7 @@ async function realBench(file: LabFileInput, mode: 'inproc' | 'netns'): Promise<
     },
     addRoute: async (node, route) => (await lab.control(node)).json('POST', '/routes', { op: 'add', route }),
     async unreached() {
-      const site = mode === 'netns' ? new RunningLab(name, shim!).site : null
+      const site = mode === 'netns' ? new RunningLab(FEATURES, name, shim!).site : null
       const pairs = await pingAllPairs({ topology, directory: new LabDirectory(name), site })
       return pairs.flatMap(({ from, address, isReached }) => (isReached ? [] : `${from} ${address}`))
     },

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { isHealthy } from '../../src/lab/inspect/ill-health.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
@@ -46,7 +47,7 @@ describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason)
     const file = join(state.path, `${name}.yaml`)
     writeFileSync(file, `version: 1\nname: ${name}\n${text}`)
     await putnext('lab up', file, ...more)
-    return new RunningLab(name, shim!, state.path)
+    return new RunningLab(FEATURES, name, shim!, state.path)
   }
 
   function setAll(lab: RunningLab, state: 'up' | 'down'): void {

@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type LabFileInput, type StartedLab, startLab } from '../../src/entry/lab.ts'
-import { startLab as simulate } from '../../src/lab/sim/start-lab.ts'
+import { startLab as simulate } from '../../src/entry/sim.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'

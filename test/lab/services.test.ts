@@ -11,22 +11,22 @@ import type { RpcProcedure } from '../../src/distributed/rpc/stub-types.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { StoreServer } from '../../src/distributed/store/server/server.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { InprocLab, parseLab } from '../../src/entry/lab.ts'
 import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
 import { HostedService } from '../../src/features/cluster/service/moving/hosted-service.ts'
 import { listServices, moveService } from '../../src/features/cluster/service/moving/move.ts'
 import type { ServiceModule } from '../../src/features/cluster/service/moving/service.ts'
 import { Names } from '../../src/features/naming/service/names.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { HostDisk } from '../../src/stack/machine/host-disk.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 import { HANG_MS } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -182,7 +182,7 @@ describe('a service that is written once', () => {
       .replace(/ethernet: true|switch: .*|addresses: \[[^\]]*\],?/g, '')
       .replace(/links: .*/, 'links: [{ segment: lan, members: [keeper, a, b, caller] }]')
     const topology = parseLab('f', `${text}\nexpect: [ignored]`, { mode: 'sim' })
-    const lab = await Simulation.start(topology, { say: () => {}, isSilent: true })
+    const lab = await startSimulation(topology, { say: () => {}, isSilent: true })
     const address = lab.lab.node('keeper').config.links[0]!.addresses[0]!.split('/')[0]!
     expect(await lab.world.until(seen(lab.lab.node('caller'), address))).toEqual(EXPECTED)
     await lab.end()
@@ -203,7 +203,7 @@ nodes:
   b: { services: *able }
 links: [{ segment: lan, members: [keeper, a, b] }]
 `
-    const lab = await Simulation.start(parseLab('f', text, { mode: 'sim' }), {
+    const lab = await startSimulation(parseLab('f', text, { mode: 'sim' }), {
       say: () => {},
       isSilent: true,
     })
@@ -251,7 +251,10 @@ links: [{ segment: lan, members: [keeper, a, b] }]
     async () => {
       mkdirSync(join(state.path, 'data'))
       const up = (): Promise<unknown> =>
-        bringUp(parseLab('f', labOf(join(state.path, 'data'))), { shim: shim!, state: state.path })
+        bringUp(FEATURES, parseLab('f', labOf(join(state.path, 'data'))), {
+          shim: shim!,
+          state: state.path,
+        })
       try {
         await up()
         const host = await attach(new LabDirectory('pnservice', state.path).sockets('caller').ipc)
@@ -268,7 +271,7 @@ links: [{ segment: lan, members: [keeper, a, b] }]
         await up()
         expect(await total(state.path)).toBe(before)
       } finally {
-        await pruneLabs({ shim: shim!, state: state.path, all: true })
+        await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
       }
     },
   )

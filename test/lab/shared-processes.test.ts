@@ -5,6 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { nodeSilence } from '../../src/lab/inspect/silence.ts'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
 import { continueNode, pauseNode } from '../../src/lab/netns/node-faults.ts'
@@ -46,7 +47,7 @@ const ECHO_PORT = 7
 
 let state = NO_STATE
 const labs = (): string => `${state.path}/s`
-const running = (): RunningLab => new RunningLab(NAME, shim!, labs())
+const running = (): RunningLab => new RunningLab(FEATURES, NAME, shim!, labs())
 
 function tryLab(line: string, command = 'lab'): { code: number | null; stdout: string; stderr: string } {
   const env = { ...process.env, PUTNEXT_STATE_DIR: labs() }

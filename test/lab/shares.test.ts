@@ -6,9 +6,10 @@
 import { closeSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { compiledFile } from '../../src/lab/base/compiled-file.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { applyEvent, faultState } from '../../src/lab/netns/apply-event.ts'
 import { askCable, cableState } from '../../src/lab/netns/cable.ts'
 import { conditionOf, pruneLabs } from '../../src/lab/netns/prune.ts'
@@ -45,12 +46,16 @@ async function up(text: string): Promise<void> {
   state = temporaryState()
   writeFileSync(join(state.path, 'count.mjs'), COUNT)
   writeFileSync(join(state.path, 'fast.trace'), '1\n')
-  const whole = parseLab('f', `{version: 1, name: psh, ${text}}`, { directory: state.path, onMachines: true })
+  const whole = parseLab('f', `{version: 1, name: psh, ${text}}`, {
+    directory: state.path,
+    onMachines: true,
+  })
   const sockets = SHARES.map(() => openTunnelSocket(shim!, 0))
   const peers = sockets.map(({ port }) => ({ address: '127.0.0.1', port }))
   const key = seededBytes(32)
   const starts = SHARES.map((name, here) =>
     bringUp(
+      FEATURES,
       { ...whole, name, machines: { names: SHARES, here } },
       {
         shim: shim!,
@@ -65,17 +70,17 @@ async function up(text: string): Promise<void> {
   await Promise.allSettled(starts)
   for (const { fd } of sockets) closeSync(fd)
   await Promise.all(starts)
-  labs = SHARES.map(name => new RunningLab(name, shim!, state.path))
+  labs = SHARES.map(name => new RunningLab(FEATURES, name, shim!, state.path))
 }
 
 async function down(): Promise<void> {
-  await pruneLabs({ shim: shim!, state: state.path, all: true })
+  await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
   for (const name of SHARES)
     expect(hostState(shim!, name, state.path)).toMatchObject({ namespaces: [], processes: [] })
   state.remove()
 }
 
-const eventOf = (text: string) => readEvent('at 0s', text, labs[0]!.topology)
+const eventOf = (text: string) => readEvent(FEATURES, 'at 0s', text, labs[0]!.topology)
 
 async function fault(text: string): Promise<void> {
   for (const lab of labs) await applyEvent(lab, eventOf(text))

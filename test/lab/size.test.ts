@@ -2,7 +2,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { TestCluster } from '../support/machines/cluster.ts'
@@ -20,8 +21,10 @@ function tree(kind: 'stack' | 'linux'): string {
 describe.skipIf(releaseOnly() !== '')(titled('1,000 stacks', releaseOnly()), () => {
   it('ping each other in a simulation', { timeout: TIMEOUT_MS }, async () => {
     const events = Array.from({ length: 50 }, (_, i) => `{at 1s: ping n${1 + i * 10} n${1_000 - i * 9}}`)
-    const lab = parseLab('big.yaml', `${tree('stack')}events: [${events.join(', ')}]`, { mode: 'sim' })
-    const { traffic } = await simulateLab(lab)
+    const lab = parseLab('big.yaml', `${tree('stack')}events: [${events.join(', ')}]`, {
+      mode: 'sim',
+    })
+    const { traffic } = await simulateLab(FEATURES, lab)
     expect(traffic).toHaveLength(events.length)
     expect(traffic.filter(({ sent, answered }) => sent === 0 || answered < sent)).toEqual([])
   })

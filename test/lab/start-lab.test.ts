@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { type LabFileInput, parseLab, readLab, startLab, whyNoLab } from '../../src/entry/lab.ts'
 import { removeLab } from '../../src/lab/netns/remove.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
@@ -61,7 +62,9 @@ describe('startLab without namespaces', () => {
     // @ts-expect-error: nor a misspelt option
     await expect(startLab(PAIR, { mod: 'sim' })).rejects.toThrow('no option "mod"')
     // @ts-expect-error: several machines
-    await expect(startLab(PAIR, { on: 'slurm' })).rejects.toMatchObject({ code: 'ERR_NOT_SUPPORTED' })
+    await expect(startLab(PAIR, { on: 'slurm' })).rejects.toMatchObject({
+      code: 'ERR_NOT_SUPPORTED',
+    })
     const withCode = { nodes: { a: { modules: [{ name: 'mine', open() {} }] } } }
     await expect(startLab(withCode as never)).rejects.toThrow('"open" is a function')
   })
@@ -76,7 +79,7 @@ describe('startLab without namespaces', () => {
     await using lab = await startLab(file, { mode: 'sim', seed: 7 })
     expect((await lab.status()).nodes.map(({ healthy }) => healthy)).toEqual([true, true])
     expect(await lab.play()).toEqual(
-      await simulateLab(readLab(file, { mode: 'sim', seed: 7, name: lab.name })),
+      await simulateLab(FEATURES, readLab(file, { mode: 'sim', seed: 7, name: lab.name })),
     )
     await expect(lab.fault('cut a--b')).rejects.toThrow('to its end')
     await expect(lab.push('a', 'null')).rejects.toThrow('to its end')
@@ -207,14 +210,14 @@ describe.skipIf(reason !== '')(titled('startLab in namespaces', reason), () => {
 
   it('does not adopt or remove a lab that bringUp has started', async () => {
     const text = JSON.stringify({ version: 1, name: 'pntaken', ...HOSTS })
-    expect(await bringUp(parseLab('taken.yaml', text))).toBe('up')
+    expect(await bringUp(FEATURES, parseLab('taken.yaml', text))).toBe('up')
     try {
       await expect(startLab(JSON.parse(text), { name: 'pntaken' })).rejects.toMatchObject({
         code: 'ERR_ALREADY',
       })
       expect(remainsOf('pntaken').namespaces).toContain('pntaken-a')
     } finally {
-      await removeLab(new LabDirectory('pntaken'), shim)
+      await removeLab(FEATURES, new LabDirectory('pntaken'), shim)
     }
   })
 

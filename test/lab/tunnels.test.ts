@@ -6,8 +6,9 @@ import { execFile } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { machineStatus } from '../../src/lab/inspect/machine-status.ts'
 import { applyEvent } from '../../src/lab/netns/apply-event.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
@@ -119,15 +120,16 @@ async function up(text: string): Promise<() => Promise<void>> {
       endings.push(ended)
     }
     await bringUp(
+      FEATURES,
       { ...whole, name, machines: { names: NAMES, here } },
       { shim: shim!, state: state.path, beforeNodes },
     )
     closeSync(sockets[here]!.fd)
   }
-  labs = NAMES.map(name => new RunningLab(name, shim!, state.path))
+  labs = NAMES.map(name => new RunningLab(FEATURES, name, shim!, state.path))
   return async () => {
     wire.close()
-    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
     state.remove()
   }
 }
@@ -148,7 +150,7 @@ const settle = (from: string, to: string): Promise<void> =>
   passMarker(async bytes => (await ping(from, to, `-s${bytes}`)).includes(' 1 received'))
 
 async function fault(text: string): Promise<void> {
-  for (const lab of labs) await applyEvent(lab, readEvent('at 0s', text, lab.topology))
+  for (const lab of labs) await applyEvent(lab, readEvent(FEATURES, 'at 0s', text, lab.topology))
 }
 
 const reading = async (machine: number) => (await readTunnels(labs[machine]!))!
@@ -279,7 +281,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
 
   it('frames for a tunnel that the other machine lacks are counted', async () => {
     const before = (await reading(1)).dropped['unknown-tunnel']!
-    await applyEvent(labs[0]!, readEvent('at 0s', 'partition z y2 x,y,a,b', labs[0]!.topology))
+    await applyEvent(labs[0]!, readEvent(FEATURES, 'at 0s', 'partition z y2 x,y,a,b', labs[0]!.topology))
     await ping('x', 'y', '-W0.1')
     await eventually(async () => (await reading(1)).dropped['unknown-tunnel']).toBeGreaterThan(before)
     await fault('heal')

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { outlineOf } from '../../src/lab/inspect/outline.ts'
 import { readFault } from '../../src/lab/kinds/read-fault.ts'
 import { applyEvent } from '../../src/lab/netns/apply-event.ts'
@@ -44,7 +45,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     })
     writeFileSync(join(folder.path, 'lab.yaml'), TEXT)
     expect(putnext('lab', 'up', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
-    const lab = new RunningLab('pnview', shim!, state)
+    const lab = new RunningLab(FEATURES, 'pnview', shim!, state)
     const n1 = new ControlClient(lab.directory.socket('n1'))
     setLink(lab, 'n1--n2', 'down')
     pauseNode(lab, 'n2')
@@ -131,7 +132,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     process.kill(lab.process('n2')!.pid, 'SIGTERM')
     await feed.one('fault', ({ action }) => action === 'stop')
 
-    await removeLab(lab.directory, shim!, () => {})
+    await removeLab(FEATURES, lab.directory, shim!, () => {})
     await feed.ended
     expect(feed.all('finding').map(({ text }) => text)).toEqual([
       'the lab has changed, so its timeline begins again',
@@ -152,7 +153,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
 nodes: { a: , r: , b: , lone: { exec: ["sh -c 'echo $$ > ${folder.path}/pid; exec sleep 1000' &"] } }`
     writeFileSync(join(folder.path, 'lab.yaml'), text)
     expect(putnext('lab', 'up', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
-    const lab = new RunningLab('pnwhy', shim!, state)
+    const lab = new RunningLab(FEATURES, 'pnwhy', shim!, state)
     const feed = new FollowedFeed(new NamespaceFeed(lab))
     for (const name of ['a', 'r', 'b']) await feed.one('plumbing', ({ node }) => node === name)
 
@@ -162,7 +163,7 @@ nodes: { a: , r: , b: , lone: { exec: ["sh -c 'echo $$ > ${folder.path}/pid; exe
       'burst does nothing without rate',
     )
 
-    for (const what of PORT_FAULTS) await applyEvent(lab, readFault(what, lab.topology).event)
+    for (const what of PORT_FAULTS) await applyEvent(lab, readFault(FEATURES, what, lab.topology).event)
     const late = new FollowedFeed(new NamespaceFeed(lab))
     const outline = outlineOf(lab.topology)
     for (const { entries } of [feed, late])

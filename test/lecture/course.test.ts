@@ -25,13 +25,16 @@ const HOLE = /^ *\/\/ The hole begins\b.*?\/\/ The hole ends\b/gms
 const textOf = (part: PartName, name: string): string => readFileSync(partFile(part, name), 'utf8')
 
 async function importCompiled<T>(path: string): Promise<T> {
-  await import(pathToFileURL(join(PACKAGE_ROOT, 'dist/with-plugins.js')).href)
   return import(pathToFileURL(join(PACKAGE_ROOT, 'dist', path)).href)
 }
 
+const compiledFeatures = async () =>
+  (await importCompiled<typeof import('../../src/entry/features.ts')>('features.js')).FEATURES
+
 async function readLabs(part: PartName): Promise<Topology[]> {
   const { readLab } = await importCompiled<typeof import('../../src/lab/file/lab-file.ts')>('lab/lab-file.js')
-  return [...labsOf(part, await loadMaterial(part)).values()].map(path => readLab(path))
+  const features = await compiledFeatures()
+  return [...labsOf(part, await loadMaterial(part)).values()].map(path => readLab(features, path))
 }
 
 /** Plays a part's labs to their ends. @returns the texts of their timelines */
@@ -40,7 +43,7 @@ async function timelineText(part: PartName): Promise<string> {
     await importCompiled<typeof import('../../src/tools/view/sim-feed.ts')>('view/sim-feed.js')
   const texts: string[] = []
   for (const topology of await readLabs(part)) {
-    const feed = fastSimFeed(topology)
+    const feed = fastSimFeed(await compiledFeatures(), topology)
     const timeline = new Timeline(feed.outline)
     await feed.run(entries => timeline.add(entries), new AbortController().signal)
     for (let around = 0, hasLater = true; hasLater;) {
@@ -215,7 +218,7 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
   it("stacks: each layer of the old server is a process, and the new server's layers copy nothing", async () => {
     const { InprocLab } =
       await importCompiled<typeof import('../../src/lab/inproc/inproc-lab.ts')>('lab/inproc-lab.js')
-    const lab = await InprocLab.start((await readLabs('stacks'))[0]!)
+    const lab = await InprocLab.open(await compiledFeatures(), (await readLabs('stacks'))[0]!)
     const ping = async (address: string, timeoutMs = 60_000): Promise<string> =>
       (await lab.node('client').network.ping({ address, sequence: 1, bytes: 1_000, timeoutMs })).kind
     const copied = (name: string): number => lab.node(name).runtime.arena.copies.ipc.bytes
@@ -239,7 +242,7 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
   it.each(['streams', 'copies'] as const)('%s has a lab that starts', async part => {
     const { Simulation } = await importCompiled<typeof import('../../src/lab/sim/lab.ts')>('sim/lab.js')
     const [topology] = await readLabs(part)
-    const simulation = await Simulation.start(topology!, { say: () => {} })
+    const simulation = await Simulation.start(await compiledFeatures(), topology!, { say: () => {} })
     expect(simulation.lab.names).toHaveLength(topology!.nodes.length)
     await simulation.end()
   })

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { parseLab, readLab } from '../../src/lab/file/lab-file.ts'
+import { parseLab, readLab } from '../../src/entry/lab.ts'
 import { chainOf, runMarkedLab, type SeenMark } from '../support/lab/marked-lab.ts'
 
 const pathOf = (name: string): string =>

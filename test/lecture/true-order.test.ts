@@ -3,17 +3,17 @@
  * in place of its IPv4 identification, and that the timeline never sees.
  */
 import { expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { LabWatch } from '../../src/lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../src/lab/inspect/outline.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import type { Node } from '../../src/node/node.ts'
 import type { MarkEntry, PacketEntry } from '../../src/node/watch/entries.ts'
 import type { Mark } from '../../src/stack/base/mark.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import type { PlacedEvent } from '../../src/tools/timeline/answers.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import { seedsOf } from '../support/run-size.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 const TROUBLE = 'loss=10% duplicate=10% delay=30ms jitter=25ms reorder=20%'
 const labOf = (seed: number): string => `
@@ -89,7 +89,7 @@ async function run(seed: number) {
   }
   // A restarted node sends before its start has ended, so it is watched from its creation on.
   const watch = Object.assign(new LabWatch(topology), { started })
-  const simulation = await Simulation.start(topology, { say() {}, watch })
+  const simulation = await startSimulation(topology, { say() {}, watch })
   await simulation.runTo(9_000)
   await simulation.end()
   expect(unstamped).toBe(0)

@@ -1,6 +1,6 @@
 /** "Why" tells the true story of an election, and of the packets in it. */
 import { beforeAll, describe, expect, it } from 'vitest'
-import { parseLab, readLab } from '../../src/lab/file/lab-file.ts'
+import { parseLab, readLab } from '../../src/entry/lab.ts'
 import { storiesOf } from '../support/lab/lab-stories.ts'
 
 describe('the timeline of dying-leader.yaml', () => {

@@ -1,6 +1,6 @@
 /** "Why" says what a packet waited for, and where it was lost. */
 import { beforeAll, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { storiesOf } from '../support/lab/lab-stories.ts'
 
 const LAB = `

@@ -1,8 +1,9 @@
 // @module-tag short
 /** "Why" leads from a reply of DHCP, DNS or TCP to its request. */
 import { beforeAll, expect, it } from 'vitest'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
+import type { NodeConfigInput } from '../../src/node/config/config.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'

@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import { lateStore } from '../../src/distributed/store/client/late-store.ts'
 import { endOfPrefix } from '../../src/distributed/store/client/text-keys.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { jobKey, sourcesKey } from '../../src/features/cluster/service/mapreduce/job/job-keys.ts'
 import { splitsOf } from '../../src/features/cluster/service/mapreduce/job/splits.ts'
 import {
@@ -27,11 +29,9 @@ import {
   runReduce,
   stepsOf,
 } from '../../src/features/cluster/service/mapreduce/task/task.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import type { Node } from '../../src/node/node.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { seedsOf } from '../support/run-size.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 import { FaultyFolder, FaultyPlace } from './faulty-place.ts'
 
 const NODES = ['n1', 'n2', 'n3', 'n4']
@@ -83,7 +83,7 @@ class JobWorld {
         () => {},
       )
     }
-    const simulation = await Simulation.start(topology, {
+    const simulation = await startSimulation(topology, {
       say: () => {},
       isSilent: true,
       onStarted: node => (made === null ? begun.push(node) : serve(node)),

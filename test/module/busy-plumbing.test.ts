@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { OwnModules } from '../../src/node/modules/own-modules.ts'
 import { prepareStreamChange, type StreamChange } from '../../src/node/plumbing/stream-change.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
@@ -279,7 +280,7 @@ function moduleFile(runtime: s.Runtime): () => Promise<unknown> {
   Object.assign(globalThis, { transparentModules })
   writeFileSync(file, `export const [${TRANSPARENT}] = globalThis.transparentModules()`)
   for (const name of TRANSPARENT) runtime.registry.unregister(name)
-  const own = new OwnModules(runtime, null as never)
+  const own = new OwnModules(FEATURES, runtime, null as never)
   let version = 0
   return () => {
     utimesSync(file, ++version, version)

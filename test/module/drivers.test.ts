@@ -3,16 +3,16 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, utimesSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { checkModuleFiles } from '../../src/lab/file/module-files.ts'
 import { withFailedDrivers } from '../../src/lab/inspect/status.ts'
-import { Simulation, simulateLab } from '../../src/lab/sim/lab.ts'
+import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { linkCompliance } from '../../src/lab/sim/testing/link-compliance.ts'
 import { cutsHolding } from '../../src/lab/topology/stacked-links.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { takeOver } from '../../src/node/links/take-over.ts'
 import { Wires } from '../../src/node/links/wires.ts'
-import { Node } from '../../src/node/node.ts'
 import { Captures } from '../../src/node/plumbing/captures.ts'
 import { configureModule, hasFramesBelow, pushModule } from '../../src/node/plumbing/plumbing.ts'
 import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
@@ -28,6 +28,7 @@ import { udpChecksum } from '../../src/stack/inet/wire/udp.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../src/stack/streams/mblk/mblk.ts'
 import { pseudoHeaderSum } from '../../src/stack/streams/mblk/segmentation.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 const BOND = `${PACKAGE_ROOT}docs/examples/modules/bond.ts`
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-drivers-')))
@@ -67,7 +68,7 @@ const trunk = (driver: unknown, lower = ['left', 'right'], more: object = {}): o
 const BONDED = [leg('left'), leg('right'), trunk({ [BOND]: { probeMs: 50 } })]
 
 async function start(links: unknown[], more: object = {}) {
-  const simulation = await Simulation.start(labOf(links, more), { say: () => {}, isSilent: true })
+  const simulation = await startSimulation(labOf(links, more), { say: () => {}, isSilent: true })
   onTestFinished(async () => {
     // A simulation reports a failure at its end, also one that a reload has mended.
     await simulation.end().catch(error => expect(error.message).toContain('of the driver relay on bond0 at'))
@@ -105,7 +106,9 @@ describe('the example bond', () => {
         defaults: { node: { services: ['iperf'] }, link: { impair: { rate: '4mbit', delay: '2ms' } } },
       }
       const events = [{ 'at 1s': 'iperf a b for=4s' }, { 'at 2s': cut }]
-      const { iperf } = await simulateLab(labOf(BONDED, { ...slow, events, verify: true }), { seconds: 8 })
+      const { iperf } = await simulateLab(FEATURES, labOf(BONDED, { ...slow, events, verify: true }), {
+        seconds: 8,
+      })
       expect(iperf[0]).toMatchObject({ failed: null })
       // The first second alone would give a quarter of the rate.
       expect(iperf[0]!.bitsPerSecond).toBeGreaterThan(2_800_000)
@@ -158,7 +161,7 @@ describe('the example bond', () => {
     const links = [...bonded('edge', ['a', 's']), ...bonded('core', ['s', 't']), 'b -- t']
     const nodes = { a: {}, b: {}, s: { kind: 'switch' }, t: { kind: 'switch' } }
     const events = [{ 'at 1s': 'cut edge1' }, { 'at 1s': 'cut core1' }, { 'at 2s': 'ping a b' }]
-    const { traffic } = await simulateLab(labOf(links, { nodes, events }), { seconds: 4 })
+    const { traffic } = await simulateLab(FEATURES, labOf(links, { nodes, events }), { seconds: 4 })
     const [{ sent, answered }] = traffic as never as [Record<string, number>]
     expect([sent! > 0, answered]).toEqual([true, sent])
     expect(() => labOf([...links, 's -- t'], { nodes })).toThrow('closes a loop')
@@ -374,7 +377,7 @@ describe('a node file', () => {
     [[wire('w'), own({ driver: { impair: {} } })], 'is a module, not a driver'],
     [[wire('w'), own({ driver: { nosuch: {} } })], 'no driver named "nosuch"'],
   ])('is refused by a dry run and at the start: %j', async (links, text) => {
-    await expect(checkNodeFiles(configOf(links), '/')).rejects.toThrow(text)
+    await expect(checkNodeFiles(FEATURES, configOf(links), '/')).rejects.toThrow(text)
     await expect(open(links)).rejects.toThrow(text)
   })
 
@@ -416,7 +419,7 @@ describe('a node file', () => {
   it('hides the secrets among the options, as written and as checked', () => {
     const links = [wire('w'), own({ driver: { [BOND]: { password: 'hunter2', key: 424242, user: 'me' } } })]
     for (const config of [{ links }, configOf(links)]) {
-      const text = JSON.stringify(withoutSecrets(config))
+      const text = JSON.stringify(withoutSecrets(FEATURES, config))
       expect(text).toContain('{"password":"(secret)","key":"(secret)","user":"me"}')
     }
   })
@@ -426,7 +429,9 @@ describe('a node file', () => {
     const key = Buffer.concat([Buffer.from('Ed'), Buffer.alloc(40, 7)]).toString('base64')
     const signed = { modules: { trusted: [key], versions: join(folder, 'versions.json') } }
     const links = [wire('w'), own({ driver: file })]
-    await expect(checkNodeFiles(configOf(links, signed), '/')).rejects.toThrow(/unsigned.mjs.* sign/)
+    await expect(checkNodeFiles(FEATURES, configOf(links, signed), '/')).rejects.toThrow(
+      /unsigned.mjs.* sign/,
+    )
     await expect(open(links, signed)).rejects.toThrow(/unsigned.mjs.* sign/)
     expect(globalThis).not.toHaveProperty('forDrivers.hasRun')
   })
@@ -509,13 +514,15 @@ describe('a lab file', () => {
 
   it('has its drivers checked before a node starts', async () => {
     const lab = labOf([leg('left'), trunk({ [BOND]: { probeMs: 'often' } }, ['left'])], {}, 'netns')
-    await expect(checkModuleFiles(lab, lab.nodes)).rejects.toThrow('link trunk: bond: "probeMs" must be')
+    await expect(checkModuleFiles(FEATURES, lab, lab.nodes)).rejects.toThrow(
+      'link trunk: bond: "probeMs" must be',
+    )
   })
 
   it("of the manual runs in one process's virtual time", async () => {
     const text = `${readFileSync(BOND.replace('.ts', '.yaml'), 'utf8')}expect: [ignored]\nevents: [at 1s: cut left, at 2s: ping host n2]`
     const lab = parseLab('f', text, { mode: 'sim', directory: join(BOND, '..') })
-    const [{ sent, answered }] = (await simulateLab(lab, { seconds: 4 })).traffic as never as [
+    const [{ sent, answered }] = (await simulateLab(FEATURES, lab, { seconds: 4 })).traffic as never as [
       Record<string, number>,
     ]
     expect([sent! > 0, answered]).toEqual([true, sent])

@@ -4,6 +4,7 @@ import { mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { openOwnLink } from '../../src/node/links/own-link.ts'
 import { OwnModules } from '../../src/node/modules/own-modules.ts'
 import { failedModulesOf, uniteFailures } from '../../src/node/plumbing/failed-modules.ts'
@@ -151,7 +152,7 @@ function begin() {
     test.finish()
   })
   TcpListener.open(runtime, { port: 7 })
-  const own = new OwnModules(runtime, null as never)
+  const own = new OwnModules(FEATURES, runtime, null as never)
   const prefix = join(folder, `${++edits}`)
   const write = (kind: KindName, result: string): string => {
     const file = `${prefix}-${kind}.mjs`

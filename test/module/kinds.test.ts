@@ -2,9 +2,8 @@
 /** A module of the wrong kind for its stream would see nothing, or damage a program's data. So it is refused. */
 
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { moduleFault } from '../../src/stack/checks/faults.ts'
 import { openSuccessor } from '../../src/stack/checks/replace.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'

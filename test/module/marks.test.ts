@@ -1,7 +1,6 @@
 /** A packet's mark lasts through all that happens to the packet within a node, and reaches no other packet. */
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import * as calls from '../../src/stack/checks/calls/messages.ts'
 import { putnext } from '../../src/stack/checks/index.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
@@ -18,6 +17,7 @@ import type { AnyModule } from '../../src/stack/streams/module.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
 import { packetRig } from '../support/inet/packet-rig.ts'
 import { seedsOf } from '../support/run-size.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 type Name = keyof typeof calls
 type Below = (bound: number) => number
@@ -154,8 +154,10 @@ describe.each([4, 6] as const)('in a router, over IPv%i', family => {
   it('lasts through forwarding, splits, queues and reassembly, but reaches no answer or other node', async () => {
     const links = ['a -- r', { endpoints: ['r', 'b'], mtu: 1_280 }]
     const nodes = { a: {}, r: { services: ['echo'] }, b: { services: ['echo'] } }
-    const topology = parseLab('f', JSON.stringify({ version: 1, name: 'x', nodes, links }), { mode: 'sim' })
-    const simulation = await Simulation.start(topology, { say: () => {}, isSilent: true })
+    const topology = parseLab('f', JSON.stringify({ version: 1, name: 'x', nodes, links }), {
+      mode: 'sim',
+    })
+    const simulation = await startSimulation(topology, { say: () => {}, isSilent: true })
     onTestFinished(async () => void (await simulation.end()))
     const { lab, world } = simulation
     const [a, r] = [lab.node('a'), lab.node('r')]

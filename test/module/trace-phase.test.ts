@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import '../../src/entry/with-plugins.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { playEvents } from '../../src/lab/play/play.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 import type { LabEvent, Topology } from '../../src/lab/topology/topology.ts'
@@ -27,7 +27,7 @@ function labWith(event: string): Topology {
 }
 
 async function answered(topology: Topology): Promise<number> {
-  const { traffic } = await simulateLab(topology)
+  const { traffic } = await simulateLab(FEATURES, topology)
   return traffic.find(({ from }) => from === 'a')!.answered
 }
 
@@ -45,6 +45,7 @@ it('the events that --play begins with start the trace anew', async () => {
   const restarts: LabEvent[] = []
   const apply = async (event: LabEvent): Promise<void> => void restarts.push({ ...event, atMs: 2_000 })
   await playEvents(
+    FEATURES,
     { ...topology, events: [] },
     { running: null, apply },
     () => {},

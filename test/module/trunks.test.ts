@@ -4,18 +4,20 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, utimesSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
 import { checkModuleFiles } from '../../src/lab/file/module-files.ts'
-import { Simulation, simulateLab } from '../../src/lab/sim/lab.ts'
+import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { linkCompliance } from '../../src/lab/sim/testing/link-compliance.ts'
 import { cutsHolding, sharesCable, withStackedCuts } from '../../src/lab/topology/stacked-links.ts'
 import { takeOver } from '../../src/node/links/take-over.ts'
-import type { Node } from '../../src/node/node.ts'
 import { Captures } from '../../src/node/plumbing/captures.ts'
 import * as streams from '../../src/stack/checks/index.ts'
 import { defineDriver } from '../../src/stack/driver/index.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 const VLAN = `${PACKAGE_ROOT}docs/examples/modules/vlan.ts`
 const BOND = `${PACKAGE_ROOT}docs/examples/modules/bond.ts`
@@ -53,7 +55,7 @@ const labOf = (links: unknown[], more: object = {}, mode = 'sim') => {
 
 async function start(links: unknown[]) {
   const topology = labOf(links)
-  const simulation = await Simulation.start(topology, { say: () => {}, isSilent: true })
+  const simulation = await startSimulation(topology, { say: () => {}, isSilent: true })
   const { lab, world } = simulation
   const [a, b] = [lab.node('a'), lab.node('b')]
   onTestFinished(async () => {
@@ -222,7 +224,9 @@ describe('two VLANs on one trunk', () => {
     const events =
       'expect: [ignored]\ndefaults: { link: { impair: { rate: 4mbit } } }\nevents: [at 1s: iperf n1 n2 for=1s]'
     const lab = parseLab('f', text + events, { mode: 'sim', directory: join(VLAN, '..') })
-    expect((await simulateLab(lab, { seconds: 4 })).iperf[0]!.bitsPerSecond).toBeGreaterThan(3_000_000)
+    expect((await simulateLab(FEATURES, lab, { seconds: 4 })).iperf[0]!.bitsPerSecond).toBeGreaterThan(
+      3_000_000,
+    )
   })
 })
 
@@ -307,6 +311,6 @@ describe('a driver on a shared link', () => {
     ['needs all of "key", "keyOf" and "receive"', [upper('x', untagged('half', { key: '' }))]],
   ])('is refused before a lab starts: %s', async (text, links) => {
     const lab = labOf([cable(), ...links], {}, 'netns')
-    await expect(checkModuleFiles(lab, lab.nodes)).rejects.toThrow(text)
+    await expect(checkModuleFiles(FEATURES, lab, lab.nodes)).rejects.toThrow(text)
   })
 })

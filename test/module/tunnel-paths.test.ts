@@ -1,6 +1,7 @@
 /** The source address of tunnels in a lab whose paths change, in virtual time. */
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { usualHost } from '../../src/lab/topology/addressing.ts'
 import { nodeOf, type Topology } from '../../src/lab/topology/topology.ts'
@@ -52,7 +53,7 @@ describe.each([
         const leaves = { ...nodes, n1: into('b'), n2: into('a') }
         const ping = (second: number): string => `at ${second}s: ping a b every=100ms for=450ms`
         const events = [ping(2), `at 3s: cut ${cut}`, ping(4), `at 5s: join ${cut}`, ping(8)]
-        const { traffic } = await simulateLab(read({ ...underlay, nodes: leaves, links }, events))
+        const { traffic } = await simulateLab(FEATURES, read({ ...underlay, nodes: leaves, links }, events))
         expect(traffic.map(({ answered }) => answered)).toEqual([5, 5, 5])
       },
     )

@@ -3,11 +3,11 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, utimesSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import type { Node } from '../../src/node/node.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { copyTotals } from '../../src/node/plumbing/copy-totals.ts'
 import { parseAddress } from '../../src/stack/base/address/address.ts'
 import { putU16, u16 } from '../../src/stack/base/bytes.ts'
@@ -30,6 +30,7 @@ import { putnext } from '../../src/stack/streams/putnext.ts'
 import { getq, putq } from '../../src/stack/streams/queue.ts'
 import { protocolHosts } from '../../src/stack/transport/custom.ts'
 import { tryStart } from '../../src/tools/cli/node/try-start.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 const EXAMPLES = `${PACKAGE_ROOT}docs/examples/modules/`
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-tunnels-')))
@@ -75,7 +76,14 @@ function site() {
   })
   const start = (name: string, links: object[], more = {}, onCreated?: (node: Node) => void): Promise<Node> =>
     world.start(
-      checkNodeConfig({ version: 1, name, control: false, arena: { size: '16MiB' }, links, ...more }),
+      checkNodeConfig({
+        version: 1,
+        name,
+        control: false,
+        arena: { size: '16MiB' },
+        links,
+        ...more,
+      }),
       undefined,
       onCreated,
     )
@@ -617,7 +625,7 @@ describe('tunnels', () => {
       links: ['a -- r', 'r -- s', 's -- b', overlay],
     })
     const lab = parseLab(`${EXAMPLES}far.yaml`, text, { mode: 'sim', directory: EXAMPLES })
-    const simulation = await Simulation.start(lab, { say: () => {}, isSilent: true })
+    const simulation = await startSimulation(lab, { say: () => {}, isSilent: true })
     const a = simulation.lab.node('a')
     const ping = a.network.ping({ address: '10.76.0.14', sequence: 1, timeoutMs: 3_000, bytes: 56 })
     expect([(await simulation.world.until(ping)).kind, warnings(a)]).toEqual(['reply', []])
@@ -699,7 +707,7 @@ describe('tunnels', () => {
   ])('has its remote address %s judged by a dry run', async (remote, texts) => {
     const links = [gre(1, remote, '10.1.0.1/24'), wire('w', ['192.0.2.1/24'])]
     const config = checkNodeConfig({ version: 1, name: 'a', arena: { size: '16MiB' }, links })
-    expect(await tryStart(config, folder)).toEqual(texts.map(text => expect.stringContaining(text)))
+    expect(await tryStart(FEATURES, config, folder)).toEqual(texts.map(text => expect.stringContaining(text)))
   })
 
   it('takes its addresses from options.address, and names one that is missing', async () => {
@@ -732,7 +740,7 @@ describe('tunnels', () => {
       mode: 'sim',
       directory: EXAMPLES,
     })
-    const simulation = await Simulation.start(lab, { say: () => {}, isSilent: true })
+    const simulation = await startSimulation(lab, { say: () => {}, isSilent: true })
     const [n1, n2] = [simulation.lab.node('n1'), simulation.lab.node('n2')]
     const ping = n1.network.ping({ address: '10.77.3.2', sequence: 1, bytes: 3_000, timeoutMs: 3_000 })
     expect((await simulation.world.until(ping)).kind).toBe('reply')

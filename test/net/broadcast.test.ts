@@ -1,9 +1,9 @@
 // @module-tag short
 /** Broadcasts of a node with two links, in virtual time. The probes of test/as-node compare the loopback with Linux. */
 import { expect, it } from 'vitest'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 
 const ALL = '255.255.255.255'
@@ -20,7 +20,14 @@ async function site(keys: object = {}) {
   })
   const start = (name: string, links: object[], more = {}) =>
     world.start(
-      checkNodeConfig({ version: 1, name, control: false, arena: { size: '8MiB' }, links, ...more }),
+      checkNodeConfig({
+        version: 1,
+        name,
+        control: false,
+        arena: { size: '8MiB' },
+        links,
+        ...more,
+      }),
     )
   const n = await start('n', [link('a', '10.0.1.1'), link('b', '10.0.2.1')], keys)
   const nodes = [n, await start('a', [link('a', '10.0.1.2')]), await start('b', [link('b', '10.0.2.2')])]

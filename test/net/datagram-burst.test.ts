@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { expect, it } from 'vitest'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
+import { startLab } from '../../src/entry/sim.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 
 it('a loop that awaits each datagram gets a whole burst, at the same virtual time', async () => {

@@ -1,14 +1,14 @@
 /** A node's resolver in virtual time. `interop/resolver.test.ts` asks glibc about the same scenes. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { RCODE, TYPE } from '../../src/node/dns/constants.ts'
 import { Forwarder } from '../../src/node/dns/forwarder.ts'
 import { addressesIn, queryFor } from '../../src/node/dns/queries.ts'
 import { DnsResolver, type Known } from '../../src/node/dns/resolver.ts'
 import { NodeDns } from '../../src/node/gateway/relay/node-dns.ts'
-import type { Node } from '../../src/node/node.ts'
 import { resolveName } from '../../src/stack/socket/connect-name.ts'
 import { noteNetworkChange } from '../../src/stack/transport/network-changes.ts'
 import { CLOSED, knowsOther, playScenes, SCENES, SEARCH, SERVERS, serversOf } from '../support/dns/scenes.ts'

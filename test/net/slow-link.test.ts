@@ -1,9 +1,8 @@
 /** A name with both families, a round trip above the time limit of an attempt, and a server that listens on one family. */
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { Wires } from '../../src/node/links/wires.ts'
-import { Node } from '../../src/node/node.ts'
 import { connect, createServer } from '../../src/stack/socket/net/net.ts'
 
 const WEB = ['10.77.0.2', 'fd00:77::2']

@@ -1,12 +1,11 @@
 /** The built-in filter lets no forbidden packet pass after something has gone wrong. */
 
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import type { ControlContext } from '../../src/node/control/context.ts'
 import { postFilter } from '../../src/node/control/filter.ts'
 import { NodeGuard } from '../../src/node/guard/node-guard.ts'
 import { changeModules } from '../../src/node/links/link-modules.ts'
-import { Node } from '../../src/node/node.ts'
 import { findFilter } from '../../src/node/plumbing/find-filter.ts'
 import { injectPackets } from '../../src/node/plumbing/inject.ts'
 import { prepareStreamChange } from '../../src/node/plumbing/stream-change.ts'

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest'
 import { namesDeclaredBy } from '../../scripts/project/build/exported-names.mjs'
 import { readSource } from '../../scripts/project/check/source-text.mjs'
+import { FEATURES } from '../../src/entry/features.ts'
 import type { ControlRoute } from '../../src/node/control/control-plugin.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { ROOT } from '../project/tree.ts'
@@ -53,7 +54,7 @@ const interfacesOf = (path: string, names: RegExp): string[] =>
     .filter(Boolean)
 
 it('formats.md has every request and every entry (-u writes them anew)', async () => {
-  const routes = controlRoutes().toSorted((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)))
+  const routes = controlRoutes(FEATURES).toSorted((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)))
   const parts = [
     readSource(ROOT, PAGE).split(REQUESTS)[0] + REQUESTS.trim(),
     'The fields of each body follow its request, and `?` marks those that are optional.',

@@ -1,6 +1,7 @@
 // @module-tag short
 /** The reference of node files is generated from the schemas of the core and of all plug-ins. */
 import { expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { nodeSchema } from '../../src/node/config/schema.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
 import {
@@ -45,8 +46,8 @@ const SEE = {
 }
 
 it('each service stands after those that it needs', () => {
-  const names = declaredServices().map(([name]): string => name)
-  const needs = declaredServices().flatMap(([, { needs = {} }], at) =>
+  const names = declaredServices(FEATURES).map(([name]): string => name)
+  const needs = declaredServices(FEATURES).flatMap(([, { needs = {} }], at) =>
     Object.keys(needs).map(need => ({ need, at })),
   )
   expect(needs.filter(({ need, at }) => !names.slice(0, at).includes(need))).toEqual([])
@@ -54,7 +55,7 @@ it('each service stands after those that it needs', () => {
 })
 
 it('each key has a description', () => {
-  expect(undescribedKeys(jsonSchemaOf(nodeSchema()))).toEqual([])
+  expect(undescribedKeys(jsonSchemaOf(nodeSchema(FEATURES)))).toEqual([])
 })
 
 it('the manual has each key (-u writes it anew)', async () => {
@@ -64,7 +65,7 @@ it('the manual has each key (-u writes it anew)', async () => {
       'the syntax and how a node behaves.',
     GENERATED,
   ]
-  const page = keysPage(head, jsonSchemaOf(nodeSchema()), {
+  const page = keysPage(head, jsonSchemaOf(nodeSchema(FEATURES)), {
     see: SEE,
     elsewhere: { services: 'services.md', tcp: 'tcp-settings.md' },
     formNames: {
@@ -78,8 +79,8 @@ it('the manual has each key (-u writes it anew)', async () => {
 })
 
 it('the manual has each service and its options (-u writes it anew)', async () => {
-  const services = new Map(allKeys(jsonSchemaOf(nodeSchema())))
-  const sections = declaredServices().flatMap(([name, { needs = {} }]) => {
+  const services = new Map(allKeys(jsonSchemaOf(nodeSchema(FEATURES))))
+  const sections = declaredServices(FEATURES).flatMap(([name, { needs = {} }]) => {
     const schema = services.get(`services.${name}`)!
     return [
       `## ${name}`,
@@ -102,7 +103,7 @@ it('the manual has each service and its options (-u writes it anew)', async () =
 })
 
 it('the committed JSON Schema is the one of the code (-u writes it anew)', async () => {
-  await expect(`${JSON.stringify(jsonSchemaOf(nodeSchema()), null, '\t')}\n`).toMatchFileSnapshot(
+  await expect(`${JSON.stringify(jsonSchemaOf(nodeSchema(FEATURES)), null, '\t')}\n`).toMatchFileSnapshot(
     '../../docs/reference/node.schema.json',
   )
 })

@@ -1,6 +1,7 @@
 /** Steps of a user on the map, and a lab to take them in. */
 import type { Page } from 'puppeteer-core'
 import { expect, onTestFinished } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { readLab } from '../../src/entry/lab.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import type { Shown } from '../../src/tools/view/service/shown.ts'
@@ -18,7 +19,7 @@ export const focused = (page: Page): Promise<unknown> =>
 
 /** A lab in virtual time; by default three nodes in a row. @param error - with which its run must end */
 export function runningLab(file = 'test/page/map-lab.yaml', error?: string): Shown {
-  const feed = simFeed(readLab(file))
+  const feed = simFeed(FEATURES, readLab(file))
   const timeline = new Timeline(feed.outline)
   const stop = new AbortController()
   const ended = feed.run(entries => timeline.add(entries), stop.signal)

@@ -1,5 +1,7 @@
 /** A change's way through a store on three nodes, from the timeline of a simulated lab. */
-import { readLab } from '../../src/lab/file/lab-file.ts'
+
+import { FEATURES } from '../../src/entry/features.ts'
+import { readLab } from '../../src/entry/lab.ts'
 import type { ShownEvent } from '../../src/tools/timeline/answers.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import { fastSimFeed } from '../../src/tools/view/sim-feed.ts'
@@ -10,7 +12,7 @@ const [LANE_WIDTH, STEP, MARK_WIDTH] = [230, 30, 200]
 
 /** The marks and arriving packets from a client's call to its reply. */
 async function eventsOfPut(): Promise<ShownEvent[]> {
-  const feed = fastSimFeed(readLab('docs/examples/labs/dying-leader.yaml'), 4)
+  const feed = fastSimFeed(FEATURES, readLab('docs/examples/labs/dying-leader.yaml'), 4)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)
   const puts = timeline.rows({ kinds: ['entry'], nodes: ['n1'], key: 'count' }).events

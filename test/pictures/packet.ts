@@ -1,7 +1,7 @@
 /** A packet's way through a node, from the put procedures that a running node calls for a datagram and its echo. */
 
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { allocb } from '../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'

@@ -1,7 +1,7 @@
 /** The plumbing of a running node, in the layout of the page. */
 
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import type { PlumbingEntry, TimelineEntry } from '../../src/node/watch/entries.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
 import { layOutPlumbing } from '../../src/tools/page/plumbing/layout.ts'

@@ -4,8 +4,9 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
+import { FEATURES } from '../../src/entry/features.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
-import { nodePlugins } from '../../src/node/plugin.ts'
+import { nodeHooks } from '../../src/node/plugin.ts'
 
 const PROGRAM = fileURLToPath(new URL('../support/one-plugin.ts', import.meta.url))
 
@@ -38,12 +39,14 @@ it('the keys and services of plug-ins that were not given are unknown', () => {
 })
 
 it('no two plug-ins have a key or a service of the same name, or both verify code or issue the certificates of mocks', () => {
-  const keys = nodePlugins().flatMap(({ keys = {} }) => Object.keys(keys))
-  const services = declaredServices().map(([name]) => name)
+  const keys = nodeHooks(FEATURES).flatMap(({ keys = {} }) => Object.keys(keys))
+  const services = declaredServices(FEATURES).map(([name]) => name)
   expect(keys).toEqual([...new Set(keys)])
   expect(services).toEqual([...new Set(services)])
-  expect(nodePlugins().filter(({ verifier }) => verifier !== undefined).length).toBeLessThan(2)
-  expect(nodePlugins().filter(({ makeMockIssuer }) => makeMockIssuer !== undefined).length).toBeLessThan(2)
+  expect(nodeHooks(FEATURES).filter(({ verifier }) => verifier !== undefined).length).toBeLessThan(2)
+  expect(
+    nodeHooks(FEATURES).filter(({ makeMockIssuer }) => makeMockIssuer !== undefined).length,
+  ).toBeLessThan(2)
 })
 
 it('the example of "Add a plug-in" names files that exist', () => {

@@ -2,8 +2,7 @@
 import { posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { typeEntries } from '../../scripts/project/build/types.mjs'
-import { codeOnly, filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
-import { COMMANDS, INTERNAL_COMMANDS } from '../../src/entry/commands.ts'
+import { codeOnly, readSource } from '../../scripts/project/check/source-text.mjs'
 import { ROOT } from './tree.ts'
 
 /** A statement that is there at run time too; the specifier's text is blank in it. */
@@ -22,54 +21,6 @@ function filesBehind(entry: string): Set<string> {
   return found
 }
 
-/** An import that is there at run time, or an `import()` that does not follow a call of `loadPlugins`. */
-const REACHES =
-  /^(?:import|export)\b(?! type\b)[^'=(]*'(\.[^']*)'|(?<!typeof )import\((?<!loadPlugins\?\.\(\)\n.*)'(\.[^']*)'\)/gm
-
-function filesReached(starts: readonly string[]): string[] {
-  const found = new Set(starts)
-  for (const path of found)
-    for (const [, atOnce, onDemand] of readSource(ROOT, path).matchAll(REACHES))
-      found.add(posix.join(posix.dirname(path), atOnce ?? onDemand!))
-  return [...found]
-}
-
-/** Finds the files that a command's `load` imports, by the table that has the same `import()`. */
-function lightCommandFiles(): string[] {
-  const tables = filesUnder(ROOT, 'src', /-commands\.ts$/).map(path => ({
-    path,
-    source: readSource(ROOT, path),
-  }))
-  const light = [...COMMANDS, ...INTERNAL_COMMANDS].filter(({ isLight }) => isLight)
-  return light.flatMap(({ name, load }) => {
-    // Vitest's own module runner rewrites a specifier to a path from the root.
-    const files = (String(load).match(/[./][\w./-]+\.ts/g) ?? []).flatMap(specifier =>
-      specifier.startsWith('/src/')
-        ? [specifier.slice(1)]
-        : tables
-            .filter(({ source }) => source.includes(`import('${specifier}')`))
-            .map(({ path }) => posix.join(posix.dirname(path), specifier)),
-    )
-    expect(files, name).not.toEqual([])
-    return files
-  })
-}
-
-it('light commands reach no code that reads the plug-ins of nodes, unless they load them first', () => {
-  const files = filesReached(lightCommandFiles())
-  expect(files).toContain('src/node/control/client.ts')
-  const reads = /^import \{[^}]*\b(givenPlugins|fromPlugins|whenGiven)\b/m
-  expect(files.filter(path => reads.test(readSource(ROOT, path)))).toEqual([])
-})
-
-it('"node run" reaches no code that reads the hooks for labs, unless it loads them first', () => {
-  expect(COMMANDS.filter(({ needsNoLab }) => needsNoLab).map(({ name }) => name)).toEqual(['node run'])
-  const files = filesReached(['src/tools/cli/node/node-run.ts'])
-  expect(files).toContain('src/node/node.ts')
-  const reads = /\b(labPlugins|labCertifier|fromPlugins)\(/
-  expect(files.filter(path => path.startsWith('src/lab/') && reads.test(readSource(ROOT, path)))).toEqual([])
-})
-
 describe('entry points', () => {
   it('name their exports one by one, so that nothing is released by accident', () => {
     const sources = typeEntries(JSON.parse(readSource(ROOT, 'package.json'))).map(path =>
@@ -81,12 +32,12 @@ describe('entry points', () => {
     expect(sources.filter(hasStar)).toEqual([])
   })
 
-  it('putnext/node has its plug-ins, and reaches no command or benchmark, not even on demand', () => {
-    const files = filesReached(['src/entry/node.ts'])
+  it('putnext/node has the features, and loads no command or benchmark', () => {
+    const files = [...filesBehind('src/entry/node.ts')]
     expect(files).toEqual(
-      expect.arrayContaining(['src/entry/plugins.ts', 'src/features/audit/ticket-signer.ts']),
+      expect.arrayContaining(['src/entry/features.ts', 'src/features/audit/rpc-describer.ts']),
     )
-    expect(files.filter(path => /^src\/(tools|features\/[^/]+)\/(bench|cli)\//.test(path))).toEqual([])
+    expect(files.filter(path => /\/(bench|cli)\//.test(path))).toEqual([])
   })
 
   it('the stack of its own comes with all of TCP', () => {

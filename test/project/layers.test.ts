@@ -166,13 +166,13 @@ describe('check-layers', () => {
     [
       'a list of plug-ins in a command',
       'src/tools/cli/a.ts',
-      `import '../../entry/with-plugins.ts'`,
+      `import '../../entry/features.ts'`,
       'which re-exports folders above',
     ],
     ['a later folder of node', 'src/node/config/a.ts', `import '../links/x.ts'`, 'not node/links'],
     ['the type Node below it', 'src/node/links/a.ts', `import type { Node } from '../node.ts'`, 'not node'],
     ['the control port in node.ts', 'src/node/node.ts', `import './control/x.ts'`, 'not node/control'],
-    ['a folder in a file below it', 'src/node/given-plugins.ts', `import './base/x.ts'`, 'not node/base'],
+    ['a folder in a file below it', 'src/node/features.ts', `import './base/x.ts'`, 'not node/base'],
     [
       'a folder of node without a place',
       'src/node/utils/a.ts',
@@ -252,7 +252,7 @@ describe('check-layers', () => {
   })
 
   it('puts node/plugin.ts above the folders whose hooks it joins', () => {
-    const node = { 'src/node/node.ts': `import type { NodePlugin } from './plugin.ts'` }
+    const node = { 'src/node/node.ts': `import type { NodeFeature } from './plugin.ts'` }
     const type = `import type { Node } from './node.ts'`
     expect(judged({ 'src/node/plugin.ts': type })).toEqual([])
     expect(judged({ ...node, 'src/node/plugin.ts': type })).toEqual([
@@ -262,7 +262,7 @@ describe('check-layers', () => {
     expect(judged({ 'src/node/plugin.ts': `import type { Lab } from '../lab/sim/lab.ts'` })).toEqual([
       expect.stringMatching(/; not lab\/sim$/),
     ])
-    expect(judged({ 'src/node/given-plugins.ts': type })).toEqual([expect.stringMatching(/; not node$/)])
+    expect(judged({ 'src/node/features.ts': type })).toEqual([expect.stringMatching(/; not node$/)])
   })
 
   it('names the files of each circle in order, the shortest way round', () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Store } from '../../src/distributed/store/server/store.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import { isAllowed, parseRule } from '../../src/node/gateway/rules/rules.ts'
 import { openRulesFile, readAllowed } from '../../src/node/gateway/rules/rules-file.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
@@ -63,7 +64,7 @@ it.skipIf(NOT_BUILT !== '')(titled('the files of arms describe the same arms', N
   onTestFinished(() => rmSync(folder, { recursive: true }))
   await unpack(archiveOf('arms'), folder)
   const modules = (...names: string[]) => names.map(name => ({ info: { name } }))
-  expect(await loadArms([join(folder, 'arm.ts'), join(folder, 'all-keys.mjs')])).toMatchObject([
+  expect(await loadArms(FEATURES, [join(folder, 'arm.ts'), join(folder, 'all-keys.mjs')])).toMatchObject([
     {
       name: 'private',
       read: 'messages',

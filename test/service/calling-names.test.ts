@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { afterEach, expect, it } from 'vitest'
 import { RpcClient, RpcServer } from '../../src/distributed/rpc/index.ts'
 import { rpcbindV2Procedures } from '../../src/distributed/rpc/rpcbind/rpcbind-types.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Files } from '../../src/features/nfs/client/index.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import type { Node } from '../../src/node/node.ts'
 import { webCall } from '../../src/node/services/http1/client.ts'
 import { textReply, WebServer } from '../../src/node/services/http1/server.ts'
 import { trustOf } from '../../src/stack/transport/trust.ts'
@@ -23,7 +23,15 @@ function start(more: object = {}): Promise<Node> {
   world = new World()
   const links = [{ name: 'w0', driver: 'wire', wire: 'nowhere', addresses: ['10.9.0.1/24'] }]
   return world.start(
-    checkNodeConfig({ version: 1, from: 'anyone', name: 'n1', control: false, hosts, links, ...more }),
+    checkNodeConfig({
+      version: 1,
+      from: 'anyone',
+      name: 'n1',
+      control: false,
+      hosts,
+      links,
+      ...more,
+    }),
   )
 }
 

@@ -3,11 +3,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { World } from '../../src/entry/sim.ts'
 import { mistakesOf, restartKeysOf } from '../../src/features/centre/file-mistakes.ts'
 import { type ChangeAnswer, openConfig } from '../../src/features/centre/service/config/part.ts'
 import type { Labels, NodeFile } from '../../src/features/centre/service/protocol/messages.ts'
 import type { CentreContext, ConfigPart, KnownNode } from '../../src/features/centre/service/server/parts.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
 
 let world: World
@@ -23,7 +24,7 @@ async function open(): Promise<void> {
     reassign: () => {},
     mistakesOf: (file: NodeFile) => {
       checkCount++
-      return mistakesOf(file)
+      return mistakesOf(FEATURES, file)
     },
   }
   part = await world.until(openConfig(context as unknown as CentreContext, name => name === 'greeter'))

@@ -13,12 +13,12 @@ import { xdrVoid } from '../../src/distributed/rpc/xdr/codec.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { changePeople } from '../../src/distributed/store/client/people.ts'
 import { PeopleChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { JobsV1Client } from '../../src/features/cluster/service/jobs/jobs-types.ts'
 import { MountV3Client } from '../../src/features/nfs/service/protocol/mount3-types.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { declaredServices, servicePlaces } from '../../src/node/config/services.ts'
 import { Wires } from '../../src/node/links/wires.ts'
-import { Node } from '../../src/node/node.ts'
 import { isGuarded } from '../../src/node/services/declaration.ts'
 import { connect } from '../../src/stack/socket/net/net.ts'
 import { HANG_MS } from '../support/until.ts'
@@ -107,7 +107,7 @@ async function call(service: string, from: Node, host: string, port: number): Pr
 
 it('each service is in one of the three lists', () => {
   const namesOf = (kind: string): string[] =>
-    declaredServices()
+    declaredServices(FEATURES)
       .filter(
         ([, info]) => kind === (isGuarded(info) ? 'guarded' : (info.openBecause && 'open') || info.grants),
       )
@@ -120,7 +120,7 @@ it('each service is in one of the three lists', () => {
 
 it.each(Object.keys(GUARDED))('%s refuses another host, and names the line to add', async service => {
   const [server, stranger] = await startPair({ services: GUARDED[service] })
-  const places = servicePlaces(server.config.services).filter(({ owner }) => owner.name === service)
+  const places = servicePlaces(FEATURES, server.config.services).filter(({ owner }) => owner.name === service)
   expect(places).not.toEqual([])
   for (const { protocol, port, owner } of places)
     for (const [address, own] of [

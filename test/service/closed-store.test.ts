@@ -11,7 +11,7 @@ import {
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { RaftV1Client, ReceiveStatus } from '../../src/distributed/store/raft/raft-types.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
 const world = new World()

@@ -5,6 +5,7 @@ import type { GrpcMethod } from '../../src/distributed/grpc/exchange.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { People } from '../../src/distributed/store/people/people.ts'
 import { Follower } from '../../src/distributed/store/raft/follower.ts'
+import { World } from '../../src/entry/sim.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { authMethods } from '../../src/features/store/service/etcd/messages/auth.ts'
 import { clusterMethods, maintenanceMethods } from '../../src/features/store/service/etcd/messages/cluster.ts'
@@ -14,7 +15,6 @@ import { leaseMethods } from '../../src/features/store/service/etcd/messages/lea
 import { watchMethods } from '../../src/features/store/service/etcd/messages/watch.ts'
 import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
 import { TOKEN_MS, tokenFor, userOfToken } from '../../src/features/store/service/etcd/tokens.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
 const world = new World()

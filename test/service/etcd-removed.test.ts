@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest'
 import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { World } from '../../src/entry/sim.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
 import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
 it('a follower and a leader that are removed end their connections and refuse new ones, also after a restart', async () => {

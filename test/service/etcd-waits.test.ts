@@ -3,12 +3,12 @@ import { expect, it } from 'vitest'
 import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import { make } from '../../src/distributed/protobuf/fields.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { World } from '../../src/entry/sim.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
 import { leaseMethods } from '../../src/features/store/service/etcd/messages/lease.ts'
 import { watchCreateRequest, watchMethods } from '../../src/features/store/service/etcd/messages/watch.ts'
 import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
 it('on wires without delay, followers answer and notify their watchers as soon as the leader does', async () => {

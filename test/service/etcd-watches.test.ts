@@ -2,11 +2,11 @@
 import { expect, it } from 'vitest'
 import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import { make } from '../../src/distributed/protobuf/fields.ts'
+import { World } from '../../src/entry/sim.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
 import { watchCreateRequest, watchMethods } from '../../src/features/store/service/etcd/messages/watch.ts'
 import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig, storeConfig, text } from '../store/site.ts'
 
 const WATCHES = 2_000

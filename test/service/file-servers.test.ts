@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { HANG_MS } from '../support/until.ts'
 
 const VIRTUAL = [10, 0, 9, 100]
@@ -40,7 +40,13 @@ it('a file server that was paused for longer than its lease never says again tha
   })
   const start = (config: object) =>
     world.start(
-      checkNodeConfig({ version: 1, from: 'anyone', arena: { size: '32MiB' }, control: false, ...config }),
+      checkNodeConfig({
+        version: 1,
+        from: 'anyone',
+        arena: { size: '32MiB' },
+        control: false,
+        ...config,
+      }),
     )
   try {
     await start({

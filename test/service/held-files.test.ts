@@ -2,8 +2,8 @@
 /** The client's side of cache leases, in virtual time. */
 import { expect, it } from 'vitest'
 import type { RpcCaller } from '../../src/distributed/rpc/stub-types.ts'
+import { World } from '../../src/entry/sim.ts'
 import { HeldFiles } from '../../src/features/nfs/client/held-files.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import { timersOf } from '../../src/stack/machine/timers.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 

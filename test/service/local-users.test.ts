@@ -13,14 +13,14 @@ import { startStateMachine } from '../../src/distributed/state-machine/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { changePeople } from '../../src/distributed/store/client/people.ts'
 import { PeopleChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { Files } from '../../src/features/nfs/client/index.ts'
-import { nodeLines } from '../../src/features/shared/cli/node/open-ports.ts'
 import { describeAccess } from '../../src/features/trust/access.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { nodeLines } from '../../src/features/trust/cli/open-ports.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
 import { servicesText } from '../../src/node/config/services-text.ts'
 import { Wires } from '../../src/node/links/wires.ts'
-import { Node } from '../../src/node/node.ts'
 import { forwardConnections } from '../../src/node/process/publish.ts'
 import { isGuarded } from '../../src/node/services/declaration.ts'
 import { missing, skipFor, titled } from '../../src/stack/host/testing/requirements.ts'
@@ -76,7 +76,14 @@ afterEach(async () => {
 })
 
 const configOf = (services: object, more: object = {}) =>
-  checkNodeConfig({ version: 1, name: 'n', control: false, arena: { size: '16MiB' }, services, ...more })
+  checkNodeConfig({
+    version: 1,
+    name: 'n',
+    control: false,
+    arena: { size: '16MiB' },
+    services,
+    ...more,
+  })
 
 const start = async (services: object, more?: object): Promise<Node> =>
   (node = await Node.start(configOf(services, more), { wires: (wires = new Wires()), directory }))
@@ -103,7 +110,7 @@ function call(service: string, port: number): Promise<string> {
 }
 
 it('each guarded service is in one of the lists', () => {
-  const guarded = declaredServices().flatMap(([name, info]) => (isGuarded(info) ? name : []))
+  const guarded = declaredServices(FEATURES).flatMap(([name, info]) => (isGuarded(info) ? name : []))
   expect(guarded.sort()).toEqual([...Object.keys(GUARDED), ...ONLY_ON_STACK].sort())
   for (const name of ONLY_ON_STACK) expect(() => configOf({ [name]: { kernel: true } })).toThrow(/kernel/)
 })
@@ -382,7 +389,7 @@ describe('an address binds', () => {
       expect(() => configOf(services, { links: LINKS })).toThrow('leave this out')
     const port = await freePort()
     const running = await start(GUARDED['store']!({ kernel: true, replicated: true, port }), { links: LINKS })
-    expect(servicesText(running.config.services, 'tcp', [], running.status().listening)).toBe(
+    expect(servicesText(FEATURES, running.config.services, 'tcp', [], running.status().listening)).toBe(
       `store ${port}/tcp+udp, store on the kernel's 127.0.0.1 port ${port}/tcp+udp`,
     )
   })
@@ -390,7 +397,7 @@ describe('an address binds', () => {
   it("the status lists the web UI's port of the machine", async () => {
     const port = await freePort()
     const running = await start({ view: { port } })
-    expect(servicesText(running.config.services, 'tcp', [], running.status().listening)).toBe(
+    expect(servicesText(FEATURES, running.config.services, 'tcp', [], running.status().listening)).toBe(
       `view on the node's 127.0.0.1 port ${port}/tcp, view on the kernel's 127.0.0.1 port ${port}/tcp`,
     )
   })

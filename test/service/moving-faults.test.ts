@@ -8,6 +8,8 @@ import { rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
 import { HostedService } from '../../src/features/cluster/service/moving/hosted-service.ts'
 import { listServices, moveService } from '../../src/features/cluster/service/moving/move.ts'
@@ -17,14 +19,13 @@ import type {
   StartedService,
 } from '../../src/features/cluster/service/moving/service.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { clockStep, type Fault, faultText, lastingDelay } from '../../src/lab/sim/fault-kinds.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
 import { lostLinkCheck } from '../../src/node/links/served-address.ts'
 import { currentAddresses } from '../../src/node/network/live-addresses.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { lateLink } from '../store/lease/late-link.ts'
 import { seedsOf } from '../support/run-size.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const NODES = ['a', 'b', 'c'] as const
 type Name = (typeof NODES)[number]
@@ -107,7 +108,10 @@ const runsOn = async (): Promise<string | null> => (await until(listServices(sto
 
 async function begin(text: string): Promise<void> {
   ran = []
-  lab = await Simulation.start(parseLab('f', text, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await startSimulation(parseLab('f', text, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const caller = lab.lab.node('caller')
   store = await until(connectStore(caller, { address: caller.config.services.names!.store[0]! }))
   client = callByName(caller, caller.names!, 'tally', { ...PROGRAM, atMostOnce: 'required' })
@@ -548,7 +552,8 @@ describe('services that move, and their health', () => {
         }
       }
       const callers = [caller(), caller(), caller()]
-      const play = (fault: Fault) => lab.playPlain(readEvent('at 0s', faultText(fault), lab.topology))
+      const play = (fault: Fault) =>
+        lab.playPlain(readEvent(FEATURES, 'at 0s', faultText(fault), lab.topology))
       for (let step = 0; step < 16; step++) {
         const calmMs = random.below(8_000)
         faultAtMs = lab.world.nowMs + calmMs

@@ -7,10 +7,10 @@ import type { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import type { RpcProcedure } from '../../src/distributed/rpc/stub-types.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
 import { listServices, moveService } from '../../src/features/cluster/service/moving/move.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const LAB = `version: 1
 name: moving
@@ -34,7 +34,10 @@ const until = <T>(promise: Promise<T>): Promise<T> => lab.world.until(promise)
 const runsOn = async (): Promise<string | null> => (await until(listServices(store)))[0]!.node
 
 beforeEach(async () => {
-  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const caller = lab.lab.node('caller')
   const { store: place } = caller.config.services.names!
   store = await until(connectStore(caller, { address: place[0]! }))

@@ -1,14 +1,14 @@
 /** The resolver and the forwarder against a server with bad habits, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from '../../src/node/dns/constants.ts'
 import { readName } from '../../src/node/dns/names-text.ts'
 import { DnsQuestion } from '../../src/node/dns/question.ts'
 import { recordsOf } from '../../src/node/dns/records.ts'
 import { shortestTtl } from '../../src/node/dns/ttl.ts'
 import { DnsWriter } from '../../src/node/dns/writer.ts'
-import type { Node } from '../../src/node/node.ts'
 import { u16 } from '../../src/stack/base/bytes.ts'
 
 const ADDRESS = '10.9.8.7'

@@ -1,8 +1,8 @@
 /** Services found by DNS: a node answers, and the sockets of another one ask it, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 /** Too many for a datagram: instances with 16 addresses each. */
 const FARM = Array.from({ length: 6 }, (_, i) => Array.from({ length: 16 }, (_, k) => `10.9.${i}.${k}`))
@@ -22,7 +22,10 @@ const find = (node: string, name: string, family: 0 | 4 | 6 = 4): Promise<readon
   until(lab.lab.node(node).findName(name, family))
 
 beforeEach(async () => {
-  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const names = lab.lab.node('n1').names!
   await until(names.register('web', { port: 7, addresses: ['10.77.1.2', 'fd77:1::2'] }))
   await until(names.register('many', { port: 7, addresses: ['10.8.0.1'] }))

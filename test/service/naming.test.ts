@@ -4,10 +4,10 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { Names } from '../../src/features/naming/service/names.ts'
 import { KeptRegistration } from '../../src/features/naming/service/registration.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const NAMES = '{ services: { names: { store: [10.77.1.2, 10.77.2.2, 10.77.3.2] } } }'
 const LAB = `version: 1
@@ -31,7 +31,10 @@ const found = async (names: Names, service = 'web'): Promise<string[]> =>
   (await until(names.find(service))).map(({ name, health }) => `${name} ${health}`)
 
 beforeEach(async () => {
-  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const program = lab.lab.node('p')
   await until(foundGroup(program, MEMBERS))
   const group = await until(Group.at(program, MEMBERS[0]))

@@ -4,10 +4,10 @@ import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcServer } from '../../src/distributed/rpc/server/server.ts'
 import { type RpcService, rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
 import { xdrInt, xdrOpaque, xdrVoid } from '../../src/distributed/rpc/xdr/index.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { Objects } from '../../src/features/cluster/service/objects/objects.ts'
 import type { RemoteObject } from '../../src/features/cluster/service/objects/remote-object.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const LAB = `version: 1
 name: objects
@@ -52,7 +52,10 @@ const opened = async (by = 'a'): Promise<RemoteObject> =>
 
 beforeEach(async () => {
   gone = 0
-  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const addressOf = (name: string) => lab.lab.node(name).config.links[0]!.addresses[0]!.split('/')[0]!
   for (const name of ['bank', 'a', 'b'])
     objects[name] = await until(Objects.open(lab.lab.node(name), { address: addressOf(name) }))

@@ -4,17 +4,17 @@ import { join, resolve } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import tickets from '../../docs/examples/services/tickets.ts'
 import { connectStateMachine } from '../../src/distributed/state-machine/index.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { InprocLab, parseLab } from '../../src/entry/lab.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
 import { hostsText } from '../../src/lab/file/hosts.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { unlinkedConfigOf } from '../../src/lab/file/namespace-wiring.ts'
-import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { servicesText } from '../../src/node/config/services-text.ts'
 import { reasonForOwnProcess } from '../../src/node/process/sharing.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
 import { dryRunFolder, serving } from '../support/cli/dry-run.ts'
 import { storiesOf } from '../support/lab/lab-stories.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 const { folder, refusal, run, write, expectBothRefuse } = dryRunFolder()
 const module = resolve('docs/examples/services/tickets.ts')
@@ -62,7 +62,7 @@ describe('a node file', () => {
     })
     expect(await run(['node', 'run', write(keys), '--dry-run'])).toMatchObject({ code: 0 })
     const { services, hosts } = checkNodeConfig({ version: 1, name: 'n', ...keys })
-    expect(servicesText(services)).toBe("tickets on the kernel's 127.0.0.1 port 7386/tcp")
+    expect(servicesText(FEATURES, services)).toBe("tickets on the kernel's 127.0.0.1 port 7386/tcp")
     expect(hosts).toEqual({ far: ['10.1.0.2'] })
   })
 })
@@ -88,7 +88,7 @@ describe('a lab file', () => {
     const lab = labOf({}, {}, 'netns')
     expect([...new Set(hostsText(lab).match(/\w+(?=\.shop tickets\n)/g))]).toEqual(members)
     const reasons = lab.nodes.map(node =>
-      reasonForOwnProcess(unlinkedConfigOf(lab, node, { control: 'c', ipc: 'i' })),
+      reasonForOwnProcess(FEATURES, unlinkedConfigOf(FEATURES, lab, node, { control: 'c', ipc: 'i' })),
     )
     expect(reasons.slice(2)).toEqual(['it runs the service stateMachines', null])
   })
@@ -110,7 +110,9 @@ describe('a lab in one process', () => {
 describe('a lab in virtual time', () => {
   async function started(machine: object, more: object) {
     const said: string[] = []
-    const simulation = await Simulation.start(labOf(machine, more), { say: line => said.push(line) })
+    const simulation = await startSimulation(labOf(machine, more), {
+      say: line => said.push(line),
+    })
     onTestFinished(async () => void (await simulation.end()))
     const { world } = simulation
     const connect = (node: string) => connectStateMachine(world.node(node), tickets)

@@ -3,10 +3,10 @@ import { expect, it } from 'vitest'
 import { add as described } from '../../docs/examples/programs/counter.mjs'
 import type { RpcProcedure } from '../../src/distributed/rpc/stub-types.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { parseLab } from '../../src/entry/lab.ts'
 import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
 import { listServices, moveService } from '../../src/features/cluster/service/moving/move.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 
 const ABLE = '{ services: { names: { store: keeper }, programs: { stuck: test/service/stuck-service.mjs } } }'
 const LAB = `version: 1
@@ -16,7 +16,10 @@ links: [{ segment: lan, members: [keeper, a, b] }]
 `
 
 it('a service whose save() never ends stays where it is, and takes calls again', async () => {
-  const lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  const lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const until = <T>(promise: Promise<T>): Promise<T> => lab.world.until(promise)
   const keeper = lab.lab.node('keeper')
   const add = described as unknown as RpcProcedure<number, number>

@@ -4,17 +4,17 @@ import { afterEach, expect, it, vi } from 'vitest'
 import { Applier } from '../../src/distributed/state-machine/applier.ts'
 import { runGroup } from '../../src/distributed/state-machine/check/group-run.ts'
 import { Subject } from '../../src/distributed/state-machine/check/subject.ts'
+import { linkToLeader } from '../../src/distributed/state-machine/client/link.ts'
 import { GroupClock } from '../../src/distributed/state-machine/group-clock.ts'
+import { STATE_MACHINE_PORT } from '../../src/distributed/state-machine/port.ts'
 import { Schedule } from '../../src/distributed/state-machine/schedule.ts'
 import { Sessions } from '../../src/distributed/state-machine/sessions.ts'
+import { Group } from '../../src/distributed/store/client/group.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import { SnapshotIntake } from '../../src/distributed/store/raft/snapshot-transfer.ts'
 import { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
-import '../../src/entry/with-plugins.ts'
-import { linkToLeader } from '../../src/distributed/state-machine/client/link.ts'
-import { STATE_MACHINE_PORT } from '../../src/distributed/state-machine/port.ts'
-import { Group } from '../../src/distributed/store/client/group.ts'
 import { seedsOf, sized } from '../support/run-size.ts'
 import { endGroupsAfterEach, MachineGroup, MEMBERS } from './group.ts'
 import { bank, bankCalls, raffle, raffleCalls, till, tillCalls } from './machines.ts'
@@ -23,7 +23,10 @@ afterEach(() => void vi.restoreAllMocks())
 endGroupsAfterEach()
 
 it('a seed repeats its run, also the first of a process', async () => {
-  const run = async () => ({ ...(await runGroup(new Subject(raffle, raffleCalls), 3)), versions: null })
+  const run = async () => ({
+    ...(await runGroup(FEATURES, new Subject(raffle, raffleCalls), 3)),
+    versions: null,
+  })
   expect(await run()).toEqual(await run())
 })
 

@@ -8,7 +8,7 @@ import {
   type StateMachineClient,
 } from '../../src/distributed/state-machine/index.ts'
 import { type CommandsRequest, MachineV1Client } from '../../src/distributed/state-machine/machine-types.ts'
-import type { World } from '../../src/lab/sim/world.ts'
+import type { World } from '../../src/entry/sim.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, trap, upTo } from './group.ts'
 
 endGroupsAfterEach()

@@ -10,9 +10,9 @@ import {
   type StateMachineMemberOptions,
   startStateMachine,
 } from '../../src/distributed/state-machine/index.ts'
-import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
-import type { World } from '../../src/lab/sim/world.ts'
+import type { InprocLab } from '../../src/entry/lab.ts'
+import type { World } from '../../src/entry/sim.ts'
+import { startLab } from '../../src/entry/sim.ts'
 
 /** Lets a test strike between a command and its reply. It is called once, on the leader. */
 export const trap: { onAdd: (() => void) | null } = { onAdd: null }

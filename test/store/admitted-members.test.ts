@@ -5,8 +5,8 @@ import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { RaftV1Client } from '../../src/distributed/store/raft/raft-types.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 let world: World

@@ -7,7 +7,7 @@ import { writeSeveral } from '../../src/distributed/store/protocol/several.ts'
 import { OperationKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
 import { StoreService } from '../../src/distributed/store/server/service.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { routerConfig, Site, storeConfig } from './site.ts'
 

@@ -13,13 +13,13 @@ import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { commitTogether } from '../../src/distributed/store/commit/together.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
+import type { InprocLab } from '../../src/entry/lab.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberSurvivors } from '../../src/features/store/lab/campaign/survivors.ts'
 import { EtcdApi } from '../../src/features/store/service/etcd-client/connect.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 import { EXAMPLE } from '../transport/network.ts'
 
 const AMONG_MEMBERS = ['n1--n2', 'n2--n3', 'n1--n3']
@@ -45,9 +45,12 @@ async function start(nodes: Record<string, object>, more = {}): Promise<void> {
   const links = names.flatMap((one, i) => names.slice(i + 1).map(other => `${one} -- ${other}`))
   const file = JSON.stringify({ version: 1, name: 'lab', nodes, links, ...more })
   log = []
-  world = new World({ seed: 1, onEvent: (node, { name, text }) => log.push(`${node} ${name}: ${text}`) })
+  world = new World({
+    seed: 1,
+    onEvent: (node, { name, text }) => log.push(`${node} ${name}: ${text}`),
+  })
   const place = { world, say: () => {}, isSilent: true }
-  lab = (await Simulation.start(parseLab('the lab', file, { mode: 'sim' }), place)).lab
+  lab = (await startSimulation(parseLab('the lab', file, { mode: 'sim' }), place)).lab
 }
 
 /** Starts three members, of which n1 leads. @returns a client on the node c */

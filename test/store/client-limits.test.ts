@@ -14,8 +14,8 @@ import {
 import { CLIENT_LIMITS } from '../../src/distributed/store/server/client-limits.ts'
 import { ClientQuotas } from '../../src/distributed/store/server/client-quotas.ts'
 import { ServedStore } from '../../src/distributed/store/server/served.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { routerConfig, Site, storeConfig } from './site.ts'
 
 const removal = (key: string): Operation => ({

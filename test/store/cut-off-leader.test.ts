@@ -4,9 +4,9 @@ import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
-import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
-import type { World } from '../../src/lab/sim/world.ts'
+import type { InprocLab } from '../../src/entry/lab.ts'
+import type { World } from '../../src/entry/sim.ts'
+import { startLab } from '../../src/entry/sim.ts'
 import { place, text } from './site.ts'
 
 let world: World

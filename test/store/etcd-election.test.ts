@@ -7,9 +7,9 @@ import { GrpcError } from '../../src/distributed/grpc/status.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 
 /** What becomes of each attempt; a number is the time until its answer, in ms. */
@@ -20,7 +20,12 @@ it.each<[string, ('fails' | 'lost' | number)[]]>([
 ])('a call succeeds if %s', async (_, fates) => {
   const world = new World()
   const node = await world.start(
-    checkNodeConfig({ version: 1, name: 'n1', control: false, services: { store: 'etcd://127.0.0.1:2379' } }),
+    checkNodeConfig({
+      version: 1,
+      name: 'n1',
+      control: false,
+      services: { store: 'etcd://127.0.0.1:2379' },
+    }),
   )
   const compact = answers(kvMethods.compact, async () => {
     const fate = fates.shift()!

@@ -4,8 +4,8 @@ import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { StoreService } from '../../src/distributed/store/server/service.ts'
+import { startLab } from '../../src/entry/sim.ts'
 import { connectEtcd } from '../../src/features/store/service/etcd-client/connect.ts'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
 
 const at = (number: number) => ({ address: `10.77.${number}.2`, port: 7379 })
 

@@ -15,11 +15,11 @@ import {
 } from '../../src/distributed/store/index.ts'
 import { Journal } from '../../src/distributed/store/journal/journal.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Names } from '../../src/features/naming/service/names.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { connectEtcd } from '../../src/features/store/service/etcd-client/connect.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
 

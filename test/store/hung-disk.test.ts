@@ -3,14 +3,17 @@ import { expect, it } from 'vitest'
 import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
 
 const HANGS = /its disk hangs: requests for \/store do not return/
 
 async function start(shape: 'two and a device' | 'three' | 'one') {
   const events: string[] = []
-  const world = new World({ seed: 7, onEvent: (node, { name }) => void events.push(`${node} ${name}`) })
+  const world = new World({
+    seed: 7,
+    onEvent: (node, { name }) => void events.push(`${node} ${name}`),
+  })
   const numbers = { one: [1], 'two and a device': [1, 2], three: [1, 2, 3] }[shape]
   const nodes = new Map<string, Awaited<ReturnType<World['start']>>>()
   for (const number of numbers) nodes.set(`n${number}`, await world.start(memberConfig(number)))

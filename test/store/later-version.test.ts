@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { Journal } from '../../src/distributed/store/journal/journal.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
 import { readSurvivor } from '../../src/distributed/store/server/restored.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 
 const UNKNOWN_KIND = Uint8Array.of(0, 0, 0, 99)

@@ -13,11 +13,11 @@ import {
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { ReplicaMembership } from '../../src/distributed/store/replication/membership.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { clusterMethods, maintenanceMethods } from '../../src/features/store/service/etcd/messages/cluster.ts'
 import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 let world: World

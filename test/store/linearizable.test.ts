@@ -4,7 +4,7 @@ import { formatHistory, operationsOf } from '../../src/distributed/campaign/hist
 import { findNoOrder, REGISTER } from '../../src/distributed/campaign/linearizable.ts'
 import { Recorder } from '../../src/distributed/campaign/recorder.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { routerConfig, storeConfig, text } from './site.ts'

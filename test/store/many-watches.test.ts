@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
 
 const CONNECTIONS = 10

@@ -3,8 +3,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { WITNESS_PORT } from '../../src/distributed/store/device/port.ts'
 import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, storeConfig } from './site.ts'
 
 const events: string[] = []

@@ -7,8 +7,8 @@ import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
 import { connectStore, wayToStore } from '../../src/distributed/store/client/remote.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
 import { LOADING_KEY } from '../../src/distributed/store/people/centre-keys.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, storeConfig, text } from './site.ts'
 
 let world: World

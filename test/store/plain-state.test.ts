@@ -13,8 +13,8 @@ import type { PlainReplica } from '../../src/distributed/store/replication/plain
 import { COMMAND_BYTES_MAX } from '../../src/distributed/store/replication/proposals.ts'
 import { ReplicaSupervisor } from '../../src/distributed/store/replication/replica-supervisor.ts'
 import type { PlainKindOptions } from '../../src/distributed/store/replication/replicated-state.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 class List {

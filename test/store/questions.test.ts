@@ -4,8 +4,8 @@ import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
 import type { ChangesOfRevision } from '../../src/distributed/store/protocol/store-types.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 const MANY = 300

@@ -8,7 +8,7 @@ import {
   type StoreClient,
   type StoreReadOptions,
 } from '../../src/distributed/store/index.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { routerConfig, storeConfig } from './site.ts'
 
 /** With their values, these take more than one of the client's own pages. */

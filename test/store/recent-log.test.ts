@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Journal } from '../../src/distributed/store/journal/journal.ts'
 import { RecentLog } from '../../src/distributed/store/raft/recent-log.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 
 it('keeps an applied entry in memory until it can be read from the disk', async () => {
   const world = new World()

@@ -7,8 +7,8 @@ import { connectStateMachine, startStateMachine } from '../../src/distributed/st
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
-import { startLab } from '../../src/lab/sim/start-lab.ts'
-import type { World } from '../../src/lab/sim/world.ts'
+import type { World } from '../../src/entry/sim.ts'
+import { startLab } from '../../src/entry/sim.ts'
 import { ledger, trap, upTo } from '../state-machine/group.ts'
 import { text } from './site.ts'
 

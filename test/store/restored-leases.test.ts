@@ -4,11 +4,11 @@ import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import type { Backup } from '../../src/features/store/backup/backup.ts'
 import { loadBackup, sourceOf } from '../../src/features/store/backup/copy.ts'
 import { withTtls } from '../../src/features/store/backup/leased-keys.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
 
 const quiet = {
   note() {},

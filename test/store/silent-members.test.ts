@@ -1,7 +1,7 @@
 /** Members and quorum devices that do not answer, in virtual time: whoever asks the others hears so. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 const witness = { directory: '/votes', port: 7_382 }

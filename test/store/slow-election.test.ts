@@ -1,7 +1,7 @@
 /** Members elect a leader even if writing a vote takes longer than the election timeout. */
 import { expect, it } from 'vitest'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 it.each<[number, number, 'stop' | 'kill', number]>([
@@ -10,7 +10,10 @@ it.each<[number, number, 'stop' | 'kill', number]>([
   [3_000, 3_000, 'kill', 40_000],
 ])('syncs of %d and %d ms, after a %s of the leader', async (second, third, end, withinMs) => {
   let onLeads = (): void => {}
-  const world = new World({ seed: 7, onEvent: (_, { name }) => name === 'store.leads' && onLeads() })
+  const world = new World({
+    seed: 7,
+    onEvent: (_, { name }) => name === 'store.leads' && onLeads(),
+  })
   for (const member of [1, 2, 3]) await world.start(memberConfig(member))
   const router = await world.start(routerConfig(3))
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))

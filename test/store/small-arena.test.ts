@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 /** A block each would be more than an arena of 8 MiB has. */

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { Scrubber } from '../../src/distributed/store/replication/scrubber.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 const MEMBERS = [1, 2, 3]

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, routerConfig, storeConfig } from './site.ts'
 
 async function startOver(prepare: (disk: ReturnType<typeof diskOf>) => Promise<unknown>): Promise<World> {

@@ -9,7 +9,7 @@ import { StoreSites } from '../../src/distributed/store/commit/store-sites.ts'
 import type { OpenTxn, StorePlace } from '../../src/distributed/store/protocol/store-types.ts'
 import { StoreService } from '../../src/distributed/store/server/service.ts'
 import { Store } from '../../src/distributed/store/server/store.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { timersOf } from '../../src/stack/machine/timers.ts'
 

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
 import { StoreService } from '../../src/distributed/store/server/service.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import { World } from '../../src/entry/sim.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 it('a store keeps what it acknowledged over a loss of power; a lease is held over it', async () => {

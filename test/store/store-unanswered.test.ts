@@ -6,8 +6,8 @@ import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, storeConfig } from './site.ts'
 
 const PROCEDURES = /STORE_|procedure|idempotent|atMostOnce|interface file/
@@ -88,7 +88,12 @@ it('a majority is lost during a change of leaders: calls say so, and not that th
 it('a store in an etcd that does not answer: whose loopback 127.0.0.1 is', async () => {
   const world = new World()
   const node = await world.start(
-    checkNodeConfig({ version: 1, name: 'n1', control: false, services: { store: 'etcd://127.0.0.1:2379' } }),
+    checkNodeConfig({
+      version: 1,
+      name: 'n1',
+      control: false,
+      services: { store: 'etcd://127.0.0.1:2379' },
+    }),
   )
   const place = { address: '127.0.0.1', port: STORE_PORT }
   const client = await world.until(RpcClient.connect(node, { ...place, transport: 'tcp' }))

@@ -4,9 +4,9 @@ import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
-import { World } from '../../src/lab/sim/world.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import type { NodeEvent } from '../../src/node/base/event-log.ts'
-import type { Node } from '../../src/node/node.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 export const events: string[] = []

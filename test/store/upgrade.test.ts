@@ -22,8 +22,8 @@ import {
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { isCommand } from '../../src/distributed/store/raft/members.ts'
 import { StoreServer } from '../../src/distributed/store/server/server.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 

@@ -4,8 +4,8 @@ import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const LAB = `version: 1
 name: apart
@@ -26,7 +26,10 @@ let store: StoreClient
 const until = <T>(promise: Promise<T>): Promise<T> => lab.world.until(promise)
 
 beforeEach(async () => {
-  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+    isSilent: true,
+  })
   const program = lab.lab.node('p')
   await until(foundGroup(program, [FIRST, SECOND, THIRD]))
   const group = await until(Group.at(program, FIRST))

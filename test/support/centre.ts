@@ -7,14 +7,14 @@ import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import type { FollowerStatus } from '../../src/features/centre/managed/node-parts.ts'
 import { sendCommand } from '../../src/features/centre/service/client/command.ts'
 import type { NodeFile } from '../../src/features/centre/service/protocol/messages.ts'
 import { CENTRE_PORT } from '../../src/features/centre/service/protocol/settings.ts'
-import { World } from '../../src/lab/sim/world.ts'
 import type { NodeEvent } from '../../src/node/base/event-log.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import type { Node } from '../../src/node/node.ts'
 import { TestAuthority } from './trust.ts'
 
 const NODES_PER_ROUTER = 60
@@ -95,7 +95,14 @@ export class CentreSite {
         .map(name => wire(name, name, this.addressOf(name, 1)))
     const start = (name: string, links: object[], routes: object[]) =>
       this.world.start(
-        checkNodeConfig({ version: 1, name, arena: { size: '8MiB' }, forwarding: true, links, routes }),
+        checkNodeConfig({
+          version: 1,
+          name,
+          arena: { size: '8MiB' },
+          forwarding: true,
+          links,
+          routes,
+        }),
       )
     const routers = Array.from({ length: Math.ceil(this.names.length / NODES_PER_ROUTER) }, (_, i) => i + 1)
     const core = await start(

@@ -4,12 +4,11 @@ import * as v from 'valibot'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { unlinkedConfigOf } from '../../src/lab/file/namespace-wiring.ts'
 import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { givePlugins } from '../../src/node/given-plugins.ts'
-import type { NodePlugin } from '../../src/node/plugin.ts'
+import type { NodeFeature } from '../../src/node/plugin.ts'
 
 const greetingIn = (file: object): unknown => ('greeting' in file ? file.greeting : null)
 
-const plugin: NodePlugin = {
+const feature: NodeFeature = {
   name: 'greeting',
   // The check refuses its own result, as that of a duration or a size may.
   keys: {
@@ -23,12 +22,12 @@ const plugin: NodePlugin = {
   },
 }
 
-givePlugins([plugin])
-const topology = parseLab('lab.yaml', process.argv[2]!, { mode: 'inproc' })
-const lab = await InprocLab.start(topology)
+const features = [feature]
+const topology = parseLab(features, 'lab.yaml', process.argv[2]!, { mode: 'inproc' })
+const lab = await InprocLab.open(features, topology)
 const inProcess = lab.names.map(name => greetingIn(lab.node(name).config))
 await lab.close()
 const inFiles = topology.nodes.map(node =>
-  greetingIn(unlinkedConfigOf(topology, node, { control: false, ipc: '' })),
+  greetingIn(unlinkedConfigOf(features, topology, node, { control: false, ipc: '' })),
 )
 console.log(JSON.stringify({ inProcess, inFiles }))

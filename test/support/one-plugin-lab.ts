@@ -1,10 +1,10 @@
 /** A program that gives the core a single plug-in with lab events, and prints what becomes of the event in its arguments. */
+
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { Player, type Plays, type ResultLine } from '../../src/lab/player/player.ts'
-import type { LabPlugin } from '../../src/lab/plugin.ts'
+import type { LabFeature } from '../../src/lab/plugin.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
-import { givePlugins } from '../../src/node/given-plugins.ts'
 
 class Naps extends Player {
   readonly plays: Plays = {
@@ -23,7 +23,7 @@ class Naps extends Player {
   }
 }
 
-const plugin: LabPlugin = {
+const feature: LabFeature = {
   name: 'greeting',
   events: {
     greet: {
@@ -37,13 +37,14 @@ const plugin: LabPlugin = {
   players: async () => [Naps],
 }
 
-givePlugins([plugin])
+const features = [feature]
 const [mode, event] = process.argv.slice(2) as [string, string]
 const file = { version: 1, name: 'x', mode, nodes: { a: {}, b: {} }, links: ['a -- b'] }
-const topology = parseLab('f', JSON.stringify({ ...file, events: [{ 'at 1s': event }] }))
+const topology = parseLab(features, 'f', JSON.stringify({ ...file, events: [{ 'at 1s': event }] }))
 const say = console.log
-if (mode === 'sim') say(JSON.stringify(await simulateLab(topology, { seconds: 2, say, onResult: say })))
+if (mode === 'sim')
+  say(JSON.stringify(await simulateLab(features, topology, { seconds: 2, say, onResult: say })))
 else {
-  const lab = await InprocLab.start(topology, { say })
+  const lab = await InprocLab.open(features, topology, { say })
   await lab.happen(event).finally(() => lab.close())
 }

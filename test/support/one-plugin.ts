@@ -2,9 +2,8 @@
 
 import * as v from 'valibot'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { givePlugins } from '../../src/node/given-plugins.ts'
 import { Node } from '../../src/node/node.ts'
-import type { NodePlugin } from '../../src/node/plugin.ts'
+import type { NodeFeature } from '../../src/node/plugin.ts'
 import { declareService } from '../../src/node/services/declaration.ts'
 import { serviceOptions } from '../../src/node/services/options.ts'
 
@@ -19,7 +18,7 @@ const greeter = declareService({
   },
 })
 
-const plugin: NodePlugin = {
+const feature: NodeFeature = {
   name: 'greeting',
   keys: { greeting: v.strictObject({ times: v.optional(v.number(), 1) }) },
   keysBefore: 'services',
@@ -35,9 +34,9 @@ const plugin: NodePlugin = {
   }),
 }
 
-givePlugins([plugin])
-const config = checkNodeConfig(JSON.parse(process.argv[2]!))
-const node = await Node.start(config)
+const features = [feature]
+const config = checkNodeConfig(features, JSON.parse(process.argv[2]!))
+const node = await Node.open(features, config)
 const seen = { config, services: node.status().services, counters: node.counters(), log }
 await node.close()
 console.log(JSON.stringify(seen))

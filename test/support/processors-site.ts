@@ -6,10 +6,10 @@ import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
+import type { NodeConfigInput } from '../../src/node/config/config.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { ControlPort } from '../../src/node/control/control.ts'
-import { Node } from '../../src/node/node.ts'
 import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
 import {
   createNamespace,

@@ -6,12 +6,6 @@ import { RUN_SEED, restartRandom } from './seed.ts'
 
 const file = relative('', expect.getState().testPath ?? '')
 
-// Tests get their plug-ins as programs do from the entry points. The lowest floor has none, and starts faster without.
-if (!file.startsWith('src/stack/')) {
-  await import('../../src/entry/tool-plugins.ts')
-  await import('../../src/entry/with-plugins.ts')
-}
-
 // No test may depend on the machine's load. The verdict in `--json` still has these kinds, and a test may unset this.
 process.env['PUTNEXT_EXPECT'] = 'late,overrun,cpu,network'
 

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 
 /** @param {string} path */
 const built = path => import(new URL(`../../dist/${path}.js`, import.meta.url).href)
-await built('with-plugins')
+const { FEATURES } = await built('features')
 const { importFile, trialCode } = await built('node/module-loader')
 const { makeSignature, publicKeyWord } = await built('trust/signatures/minisign')
 const { newSigningKey } = await built('trust/signatures/secret-key')
@@ -13,7 +13,11 @@ const { formatFileList, sha256 } = await built('trust/signatures/signed-files')
 
 const root = /** @type {string} */ (process.argv[2])
 const key = newSigningKey()
-const code = await trialCode({ trusted: [publicKeyWord(key)], allowOlder: false, versions: 'v.json' }, root)
+const code = await trialCode(
+  FEATURES,
+  { trusted: [publicKeyWord(key)], allowOlder: false, versions: 'v.json' },
+  root,
+)
 const REQUIRE =
   "import { createRequire } from 'node:module'\nconst require = createRequire(import.meta.url)\n"
 

@@ -2,9 +2,8 @@
 /** What a program hears that connects to where no way leads: at once, as on Linux (RFC 5461 §4.1). */
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { Wires } from '../../src/node/links/wires.ts'
-import { Node } from '../../src/node/node.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 
 const nodes: Node[] = []
@@ -13,7 +12,10 @@ async function start(wires: Wires, name: string, links: object[], more: object =
   const config = { version: 1, name, arena: { size: '4MiB' }, control: false, links, ...more }
   // The two ends of a wire share one memory.
   const arena = nodes[0]?.runtime.arena
-  const node = await Node.start(checkNodeConfig(config), { wires, ...(arena === undefined ? {} : { arena }) })
+  const node = await Node.start(checkNodeConfig(config), {
+    wires,
+    ...(arena === undefined ? {} : { arena }),
+  })
   nodes.push(node)
   return node
 }

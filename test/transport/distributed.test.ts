@@ -11,15 +11,13 @@ import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { transactTogether } from '../../src/distributed/store/commit/together.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
+import { parseLab } from '../../src/entry/lab.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { Files } from '../../src/features/nfs/client/files.ts'
 import { describeAccess } from '../../src/features/trust/access.ts'
-import '../../src/entry/with-plugins.ts'
-import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
 import { type SocketHost, withTransport } from '../../src/stack/socket/host.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 import { EXAMPLE } from './network.ts'
 
 const store = { store: { directory: '/store' } }
@@ -33,8 +31,11 @@ async function start(keys: object, nodes: Record<string, object | null>, impair:
   const links = pairs.map(endpoints => ({ endpoints, impair: { delay: '2ms', ...impair } }))
   const file = { version: 1, name: 'lab', mode: 'sim', modules: [EXAMPLE], ...keys, nodes, links }
   const events: string[] = []
-  const world = new World({ seed: 1, onEvent: (_, { name, text }) => events.push(`${name}: ${text}`) })
-  const simulation = await Simulation.start(parseLab('lab.yaml', JSON.stringify(file)), {
+  const world = new World({
+    seed: 1,
+    onEvent: (_, { name, text }) => events.push(`${name}: ${text}`),
+  })
+  const simulation = await startSimulation(parseLab('lab.yaml', JSON.stringify(file)), {
     world,
     isSilent: true,
     say() {},
@@ -144,7 +145,7 @@ it('rpcbind answers on both, and the store not on TCP', async () => {
 it.each(['dying-device', 'three-phase'])('the example lab %s plays without TCP', async name => {
   const path = resolve(`docs/examples/labs/${name}.yaml`)
   const text = `${readFileSync(path, 'utf8')}modules: [${EXAMPLE}]\ntransport: sr\n`
-  const simulation = await Simulation.start(parseLab(path, text), {
+  const simulation = await startSimulation(parseLab(path, text), {
     world: new World(),
     isSilent: true,
     say() {},

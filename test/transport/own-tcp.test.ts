@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { integrityModule } from '../../src/distributed/trust/integrity/integrity.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { defineTransport, type TransportDefinition } from '../../src/entry/transport.ts'
@@ -173,8 +174,8 @@ describe('a node that replaces TCP', () => {
   })
 
   it('refuses a change that takes the file away', async () => {
-    await checkNodeFiles(configOf(OWN), '/')
-    await expect(checkNodeFiles(configOf({ replace: OWN.replace }), '/')).rejects.toThrow(
+    await checkNodeFiles(FEATURES, configOf(OWN), '/')
+    await expect(checkNodeFiles(FEATURES, configOf({ replace: OWN.replace }), '/')).rejects.toThrow(
       'replace.tcp: no protocol',
     )
   })

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { RpcClient, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import type { NodeGate } from '../../src/distributed/trust/gate/node-gate.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node, type NodeOptions, Wires } from '../../src/entry/node.ts'
 import { withTransport } from '../../src/entry/transport.ts'
 import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
@@ -40,7 +41,13 @@ const double = {
 
 async function start(keys: object, options: NodeOptions = {}): Promise<Node> {
   const node = await Node.start(
-    checkNodeConfig({ version: 1, name: 'n1', arena: { size: '8MiB' }, modules: [EXAMPLE], ...keys }),
+    checkNodeConfig({
+      version: 1,
+      name: 'n1',
+      arena: { size: '8MiB' },
+      modules: [EXAMPLE],
+      ...keys,
+    }),
     options,
   )
   onTestFinished(async () => expect((await node.close()).arenaWhole).toBe(true))
@@ -118,7 +125,7 @@ it("does not give a transport's port the rule of TCP's port of that number", asy
 
 it('is refused on several processors by a dry run', async () => {
   const config = checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], processors: 2 })
-  await expect(checkNodeFiles(config, '.')).rejects.toThrow('needs "processors: 1"')
+  await expect(checkNodeFiles(FEATURES, config, '.')).rejects.toThrow('needs "processors: 1"')
 })
 
 it('closes open sockets with their node, and raises no error on them', async () => {

@@ -294,7 +294,12 @@ describe("a protocol in UDP's place", () => {
     expect(() => checkNodeConfig({ version: 1, name: 'c', ...REPLACED, links })).toThrow(
       '"dhcp" needs the built-in UDP',
     )
-    const config = checkNodeConfig({ version: 1, name: 'c', ...REPLACED, modules: [EXAMPLE, PLAIN] })
+    const config = checkNodeConfig({
+      version: 1,
+      name: 'c',
+      ...REPLACED,
+      modules: [EXAMPLE, PLAIN],
+    })
     await expect(world.start(config)).rejects.toThrow(
       'runs over UDP, which the key "replace" gives to plain-udp',
     )

@@ -11,6 +11,7 @@ import { storeV1Procedures } from '../../src/distributed/store/protocol/store-ty
 import { AuditFiles } from '../../src/distributed/trust/audit/files.ts'
 import type { CertifiedKey } from '../../src/distributed/trust/credentials.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import { ControlClient } from '../../src/entry/node.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
@@ -144,7 +145,7 @@ describe('audit log of a node', () => {
       '/state-machines/call': { machine: 'tickets', call: 'buy' },
     }
     const refused = 'only signed changes'
-    for (const { method, path } of controlRoutes())
+    for (const { method, path } of controlRoutes(FEATURES))
       if (method === 'POST' && path !== '/ping' && path !== '/reach')
         await expect(client.json(method, path, bodies[path] ?? {}), path).rejects.toThrow(refused)
     await expect(client.datagrams({})).rejects.toThrow(refused)

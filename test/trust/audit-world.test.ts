@@ -5,8 +5,8 @@ import { readIfThere } from '../../src/distributed/base/whole-file.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
 import { verifyAudit } from '../../src/distributed/trust/audit/verify.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 it('has an entry for every key in the store, after a kill and a loss of power in the middle of writes', async () => {

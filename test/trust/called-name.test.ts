@@ -7,8 +7,7 @@ import { join } from 'node:path'
 import { Agent, fetch } from 'undici'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { connect, createAgent, createUndiciConnector } from '../../src/stack/socket/net/net.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -69,7 +68,9 @@ it.each(['curl n1 --trust https://payroll.example/', 'nc n1 --trust payroll.exam
 
 it("a service's sockets, and node:http and fetch over them", async () => {
   const services = { echo: true, files: { directory: '.', port: 80 } }
-  const node = await Node.start(checkNodeConfig({ ...config, control: false, services }), { directory })
+  const node = await Node.start(checkNodeConfig({ ...config, control: false, services }), {
+    directory,
+  })
   const stack = { runtime: node.runtime, hosts: config.hosts, service: 'own' }
   const dispatcher = new Agent({ connect: createUndiciConnector(stack) })
   const echo = async (host: string): Promise<string> => {

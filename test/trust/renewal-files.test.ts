@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { readKeyHolder } from '../../src/distributed/trust/certificates/files.ts'
 import { certifiedKeyOf, DAY_MS } from '../../src/distributed/trust/certificates/issue.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
 import { toPem } from '../../src/stack/base/text/pem.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -38,7 +38,7 @@ it('one file with key and certificate is renewed, stays private, and keeps its o
 
 it('a dry run warns that PEM text cannot be renewed for good', async () => {
   const trust = { ...new TestAuthority().config('n1'), authority: '127.0.0.1' }
-  expect(await checkNodeFiles(checkNodeConfig({ ...base, trust }), '.')).toEqual([
+  expect(await checkNodeFiles(FEATURES, checkNodeConfig({ ...base, trust }), '.')).toEqual([
     expect.stringContaining('a restart forgets renewals'),
   ])
 })

@@ -19,6 +19,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, expect, it } from 'vitest'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
+import { FEATURES } from '../../src/entry/features.ts'
 import type { TreePath } from '../../src/features/centre/service/config/tree.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { optionsWith } from '../../src/node/services/option-effects.ts'
@@ -205,7 +206,7 @@ async function searchNodes(): Promise<void> {
   for (const node of ['c1', 'n1']) {
     await run(`plumb ${node} set w integrity secret=${OF_FILE}`)
     await runAll(`node status ${node} --events`, `plumb ${node}`)
-    for (const { method, path } of controlRoutes())
+    for (const { method, path } of controlRoutes(FEATURES))
       if (method === 'GET') search(path, await get(at(`${node}.sock`), path))
     search('services', await get(at(`${node}.sock`), '/status?only=services'))
   }
@@ -307,7 +308,7 @@ function expectNothingLeftOut(): void {
   expect(excused.filter(words => !notRun.some(name => begins(name, words)))).toEqual([])
   const isPlanted = (key: TreePath) =>
     planted.some(path => key.every((word, at) => word === '*' || word === path[at]))
-  expect(optionsWith('secret', 'commands', 'foreign').filter(key => !isPlanted(key))).toEqual([])
+  expect(optionsWith(FEATURES, 'secret', 'commands', 'foreign').filter(key => !isPlanted(key))).toEqual([])
 }
 
 it('no output shows a secret', async () => {

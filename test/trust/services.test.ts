@@ -23,6 +23,11 @@ import { parseRevocationList } from '../../src/distributed/trust/certificates/re
 import { HANDSHAKES_MAX } from '../../src/distributed/trust/gate/handshakes.ts'
 import { NodeGate } from '../../src/distributed/trust/gate/node-gate.ts'
 import type { TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { FEATURES } from '../../src/entry/features.ts'
+import { parseLab, readLab } from '../../src/entry/lab.ts'
+import type { Node } from '../../src/entry/node.ts'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
 import { connectJobs } from '../../src/features/cluster/service/jobs/client.ts'
 import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
 import { moveService } from '../../src/features/cluster/service/moving/move.ts'
@@ -34,11 +39,7 @@ import { watchMethods } from '../../src/features/store/service/etcd/messages/wat
 import { connectEtcd } from '../../src/features/store/service/etcd-client/connect.ts'
 import { describeAccess } from '../../src/features/trust/access.ts'
 import { LabAuthority } from '../../src/features/trust/lab/lab-authority.ts'
-import { parseLab, readLab } from '../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../src/lab/sim/lab.ts'
-import { World } from '../../src/lab/sim/world.ts'
-import { checkNodeConfig, type NodeConfig } from '../../src/node/config/config.ts'
-import type { Node } from '../../src/node/node.ts'
+import type { NodeConfig } from '../../src/node/config/config.ts'
 import { WebServer } from '../../src/node/services/http1/server.ts'
 import { borrowTrust, sealForProgram } from '../../src/stack/ipc/node-trust.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
@@ -48,6 +49,7 @@ import { connectTrusted } from '../../src/stack/socket/trusted.ts'
 import { setGate } from '../../src/stack/transport/gate.ts'
 import { trustOf } from '../../src/stack/transport/trust.ts'
 import { place } from '../store/site.ts'
+import { startSimulation } from '../support/sim/simulation.ts'
 import { TestAuthority, type TestCertificateOptions } from '../support/trust.ts'
 import { until } from '../support/until.ts'
 
@@ -739,7 +741,10 @@ links: [{ segment: lan, members: [keeper, a, b, caller] }]
 `
 
   it('gives a service that moves its own rule, wherever it runs', async () => {
-    const lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+    const lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+      say: () => {},
+      isSilent: true,
+    })
     const { world } = lab
     const add = described as unknown as RpcProcedure<number, number>
     const clients = ['caller', 'b', 'a'].map(name =>
@@ -765,7 +770,7 @@ links: [{ segment: lan, members: [keeper, a, b, caller] }]
 
   it("certifies a farm's address for the balancer and its backends", () => {
     const topology = readLab('docs/examples/labs/farm.yaml')
-    const authority = new LabAuthority(topology)
+    const authority = new LabAuthority(FEATURES, topology)
     const certified = topology.nodes.filter(node =>
       coversName(authority.certify(node).chain[0]!, '10.5.0.100'),
     )

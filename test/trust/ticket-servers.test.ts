@@ -11,8 +11,7 @@ import { certificatesPem } from '../../src/distributed/trust/certificates/certif
 import { certifiedKeyOf, DAY_MS } from '../../src/distributed/trust/certificates/issue.ts'
 import { makeRevocationList } from '../../src/distributed/trust/certificates/revocation-list.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
-import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { Node } from '../../src/node/node.ts'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { toPem } from '../../src/stack/base/text/pem.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'
@@ -45,7 +44,14 @@ const LINES: Record<string, (host: string) => string> = {
 
 const start = (name: string, trust: object, services: object): Promise<Node> =>
   Node.start(
-    checkNodeConfig({ version: 1, name, arena: { size: '16MiB' }, control: false, trust, services }),
+    checkNodeConfig({
+      version: 1,
+      name,
+      arena: { size: '16MiB' },
+      control: false,
+      trust,
+      services,
+    }),
     { directory },
   )
 

@@ -56,7 +56,8 @@ async function openSite({ follow }, centrePort = CENTRE_PORT) {
   await node.apply({ services: { echo: { port: 7 } } })
 
   const thrown = []
-  const link = openCentreLink(lab.node('web'), [`${HUB}:${centrePort}`])
+  const web = lab.node('web')
+  const link = openCentreLink(web.features, web, [`${HUB}:${centrePort}`])
   const askedMs = []
   const ask = ({ seen = null, applied = null, refused = null }) => {
     askedMs.push(world.nowMs)

@@ -63,9 +63,6 @@ export const CACHED_PROGRAMS = [
  */
 export const WITH_EFFECTS = [
   'src/entry/commands.ts',
-  'src/entry/tool-plugins.ts',
-  'src/entry/with-node-plugins.ts',
-  'src/entry/with-plugins.ts',
   'src/node/process/thread.ts',
   'src/stack/host/shared-clock.ts',
   'src/stack/host/testing/requirements.ts',
@@ -74,13 +71,12 @@ export const WITH_EFFECTS = [
 
 /** Commands and programs that start often, or by the hundred. They load hardly any code that they do not use. */
 export const URGENT = [
-  'src/entry/with-node-plugins.ts',
-  'src/entry/with-plugins.ts',
+  'src/entry/features.ts',
   'src/tools/cli/help.ts',
   'src/features/cluster/cli/job/job.ts',
   'src/features/store/cli/kv/kv.ts',
-  'src/features/shared/cli/commands.ts',
-  'src/features/shared/cli/node/status-text.ts',
+  'src/features/store/cli/commands.ts',
+  'src/features/cluster/cli/commands.ts',
   'src/tools/cli/core-commands.ts',
   'src/tools/cli/exec/exec-commands.ts',
   'src/tools/cli/exec/exec.ts',
@@ -102,7 +98,7 @@ export const URGENT = [
 
 const NODE_RUN = [
   'src/entry/run-process.ts',
-  'src/entry/with-node-plugins.ts',
+  'src/entry/features.ts',
   'src/tools/cli/node/node-run.ts',
   'src/stack/host/process/process-log.ts',
   'src/node/guard/node-guard.ts',
@@ -163,7 +159,7 @@ const FOR_THE_COURSE = {
 
 /** Modules that scripts and the programs of tests import. */
 const FOR_THE_PROJECT = {
-  'with-plugins': 'src/entry/with-plugins.ts',
+  features: 'src/entry/features.ts',
   'base/prng': 'src/stack/base/prng.ts',
   'bench/calls': 'src/tools/bench/http/calls.ts',
   'bench/documents': 'src/tools/bench/documents.ts',

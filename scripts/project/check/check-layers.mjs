@@ -29,7 +29,7 @@ const STACK = on(
 )
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
-  ...on('node', 'given-plugins.ts base loop tasks services flows dns config modules network links'),
+  ...on('node', 'features.ts base loop tasks services flows dns config modules network links'),
   ...on('node', 'plumbing status watch guard running processors . control gateway process plugin.ts'),
 ]
 const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
@@ -43,10 +43,17 @@ const LIBRARIES = on(
   'distributed',
   'base rpc store state-machine cluster trust lecture protobuf http2 grpc serving',
 )
-/** The parts of every feature, from the bottom up. Its hooks for nodes and its folder `lab` are one part. */
+/** The parts of every feature, from the bottom up. Its hooks for nodes and its folder `lab` are one part, and its declaration is on top. */
 const [SERVICES, HOOKS, COMMANDS] = ['features/*/service', 'features/*', 'features/*/cli']
 /** @type {Readonly<Record<string, string>>} */
-const PART_BY_FOLDER = { service: SERVICES, client: SERVICES, cli: COMMANDS, bench: COMMANDS }
+const PART_BY_FOLDER = {
+  service: SERVICES,
+  client: SERVICES,
+  cli: COMMANDS,
+  bench: COMMANDS,
+  'plugin.ts': COMMANDS,
+  'declare-feature.ts': COMMANDS,
+}
 /** A service sees sockets, and not the protocols behind them. */
 const FOR_SERVICES = on('stack', 'base host machine streams checks transport socket')
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { World } from '../../lab/sim/world.ts'
+import { World } from '../../entry/sim.ts'
 import { judgeRecovery, type Survivor } from './recovery.ts'
 
 async function judged(survivorIn: (world: World) => Omit<Survivor, 'name'>): Promise<[string[], number]> {

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot'
 import { configured, type ServicesConfig } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import { ipAddress, portNumber, portOption } from '../../node/services/options.ts'
 import { NAME_BYTES_MAX } from '../cluster/limits.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
@@ -90,8 +91,12 @@ export const locateStore = ({ store, port }: StoreLocation, cluster: ClusterConf
     : { store, port: port || STORE_PORT }
 
 /** The options of all services, completed from the key `cluster`. */
-export function inCluster(services: ServicesConfig, cluster: ClusterConfig = NO_CLUSTER): ServicesConfig {
-  const completed = configured(services).map(({ name, info, options }) => [
+export function inCluster(
+  features: Features,
+  services: ServicesConfig,
+  cluster: ClusterConfig = NO_CLUSTER,
+): ServicesConfig {
+  const completed = configured(features, services).map(({ name, info, options }) => [
     name,
     info.inCluster?.(options, cluster) ?? options,
   ])

@@ -29,7 +29,7 @@ export async function checkStateMachine<Machine extends StateMachine>(
   options: StateMachineCheckOptions<NoInfer<Machine>> = {},
 ): Promise<StateMachineCheckReport> {
   refuseFakeTimers()
-  await import('../with-plugins.ts')
+  const { FEATURES } = await import('../features.ts')
   const { checkOrReject } = await import('../../distributed/state-machine/check/check.ts')
-  return checkOrReject(machine, options as StateMachineCheckOptions)
+  return checkOrReject(FEATURES, machine, options as StateMachineCheckOptions)
 }

@@ -1,7 +1,7 @@
 /** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
 
 import type { Node } from '../../node/node.ts'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import type { StartContext } from '../../node/steps.ts'
 import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -22,7 +22,7 @@ async function openLog(node: Node, { directory, modules }: StartContext): Promis
   await modules.recordLoads()
 }
 
-export const auditInNode: Partial<NodePlugin> = {
+export const auditInNode: Partial<NodeFeature> = {
   beforeServices: (node, start) => node.config.trust && node.config.audit && openLog(node, start),
   servicesClosed: (node, delivers) => auditLogOf(node)?.log.close(delivers),
 }

@@ -1,8 +1,9 @@
 /** The audit log. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { auditInNode, auditLogOf } from './in-node.ts'
+import { auditInLab } from './lab/in-lab.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../node/config/schema.ts' {
@@ -13,9 +14,8 @@ declare module '../../node/config/schema.ts' {
 
 export type * from './lab/in-lab.ts'
 
-export const auditPlugin: LabPlugin = {
+export const auditFeature = declareFeature({
   name: 'audit',
-  order: 20,
   ...auditInNode,
   keys: { audit: auditSchema },
   keysBefore: 'services',
@@ -42,4 +42,8 @@ export const auditPlugin: LabPlugin = {
     const audit = auditLogOf(node)
     return audit === null ? run() : audit.control(request, body, run)
   },
-}
+  ...auditInLab,
+  topics: { Security: ['audit'] },
+  commands: async () => (await import('./cli/audit-commands.ts')).AUDIT_COMMANDS,
+  dryRun: async config => ({ config, folders: { audit: config.audit?.directory } }),
+})

@@ -1,9 +1,9 @@
 /** The check of a balancer's configuration agrees with the start of its node. */
 import * as v from 'valibot'
 import { expect, it } from 'vitest'
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { nodeSchema } from '../../node/config/schema.ts'
-import { Node } from '../../node/node.ts'
 
 const backends = (net: number): object => ({
   port: net,
@@ -24,5 +24,5 @@ it.each([
     services: { balancer: farms.map(farm => ({ address: '10.0.0.9', port: 80, check: 'none', ...farm })) },
   }
   expect(() => checkNodeConfig(file)).toThrow(message)
-  await expect(Node.start(v.parse(nodeSchema(), file), { shim: null })).rejects.toThrow()
+  await expect(Node.start(v.parse(nodeSchema(FEATURES), file), { shim: null })).rejects.toThrow()
 })

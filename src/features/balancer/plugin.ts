@@ -1,6 +1,7 @@
 /** The load balancer. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
+import { balancerInLab } from './lab/in-lab.ts'
 import { balancer } from './service/declaration.ts'
 
 declare module '../../node/config/services.ts' {
@@ -9,9 +10,8 @@ declare module '../../node/config/services.ts' {
   }
 }
 
-export const balancerPlugin: LabPlugin = {
+export const balancerFeature = declareFeature({
   name: 'balancer',
-  order: 90,
   services: { balancer },
   effects: {
     harmless: [
@@ -35,4 +35,7 @@ export const balancerPlugin: LabPlugin = {
       load: async () => (await import('./control-farm.ts')).changeRoute,
     },
   ],
-}
+  ...balancerInLab,
+  topics: { 'RPC and services': ['farm'] },
+  commands: async () => (await import('./cli/balancer-commands.ts')).BALANCER_COMMANDS,
+})

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { checkNodeConfig } from '../../entry/node.ts'
 import type { Network } from '../../node/network/network.ts'
 import { publishedHost } from '../../node/process/publish.ts'
 
@@ -18,6 +19,8 @@ it('a published port leads to the farm that the node balances there, or else to 
     },
   })
   const network = { describe: () => ({ interfaces: [] }) } as unknown as Network
-  const hosts = [443, 81, 82, 83, 22].map(port => publishedHost({ config, network }, port))
+  const hosts = [443, 81, 82, 83, 22].map(port =>
+    publishedHost({ config, features: FEATURES, network }, port),
+  )
   expect(hosts).toEqual(['10.0.0.100', '10.0.0.101', '10.0.0.2', '10.0.0.2', '10.0.0.2'])
 })

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { identityOf, parseCertificates } from '../../distributed/trust/certificates/certificate.ts'
 import { checkNodeConfig } from '../../node/config/config.ts'
+import type { Features } from '../../node/features.ts'
 import { callName } from '../../stack/base/call-name.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { replaceFile, replaceFiles } from '../../stack/host/file/replace-file.ts'
@@ -119,7 +120,7 @@ async function findCentre(
  * Makes one attempt. A certificate from an earlier attempt is kept, since its code is used up.
  * @throws StackError; {@link mayPass} says whether to try again
  */
-export async function enrol(given: Enrolment, site: EnrolmentSite): Promise<void> {
+export async function enrol(features: Features, given: Enrolment, site: EnrolmentSite): Promise<void> {
   const path = (name: string): string => join(given.directory, name)
   const hasJoined = existsSync(path(TRUST_FILES.certificate))
   const answer = await findAnswer(given, site, !hasJoined && given.code === undefined)
@@ -136,7 +137,7 @@ export async function enrol(given: Enrolment, site: EnrolmentSite): Promise<void
     },
   }
   // A code works once, so a mistake must show before it is sent.
-  checkNodeConfig(file)
+  checkNodeConfig(features, file)
   const root = given.root ?? answer?.root ?? null
   if (root !== null || hasJoined) {
     const authority =

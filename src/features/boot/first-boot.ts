@@ -3,6 +3,7 @@
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { checkNodeConfig } from '../../node/config/config.ts'
+import type { Features } from '../../node/features.ts'
 import { dhcpOf } from '../../node/links/lease-file.ts'
 import { isReachable } from '../../node/network/live-addresses.ts'
 import { Node } from '../../node/node.ts'
@@ -39,6 +40,7 @@ export function bootLink(device: string, mac: string): object {
 }
 
 export async function firstBoot(
+  features: Features,
   given: Enrolment,
   { device, timeoutMs, signal, note }: BootAttempt,
 ): Promise<void> {
@@ -51,11 +53,11 @@ export async function firstBoot(
   }
   const end = performance.now() + timeoutMs
   if (device !== undefined) note(`asking for an address on ${device}, as ${given.mac}`)
-  await using bare = await (device === undefined ? onMachine() : onDevice(given, device))
+  await using bare = await (device === undefined ? onMachine() : onDevice(features, given, device))
   for (let failures = 0, shown = ''; ; failures++) {
     const pauseMs = backoff(PAUSE_FIRST_MS, PAUSE_MAX_MS, failures)
     try {
-      return await enrol(given, { host: bare.host, offered: bare.offered(), signal, note })
+      return await enrol(features, given, { host: bare.host, offered: bare.offered(), signal, note })
     } catch (error) {
       signal.throwIfAborted()
       if (!mayPass(error) || performance.now() + pauseMs > end) throw error
@@ -85,9 +87,13 @@ async function onMachine(): Promise<BareHost> {
 }
 
 /** Runs a node that has only the link. Its lease passes to the real node in the lease file. */
-async function onDevice({ directory, links, mac, name }: Enrolment, device: string): Promise<BareHost> {
-  const config = checkNodeConfig({ version: 1, name: name ?? nameOfMac(mac), guard: false, links })
-  const node = await Node.start(config, { directory })
+async function onDevice(
+  features: Features,
+  { directory, links, mac, name }: Enrolment,
+  device: string,
+): Promise<BareHost> {
+  const config = checkNodeConfig(features, { version: 1, name: name ?? nameOfMac(mac), guard: false, links })
+  const node = await Node.open(features, config, { directory })
   node.loop.hold()
   const offered = (): string => {
     const { lease } = dhcpOf(node.links.get(LINK)!.stream)!

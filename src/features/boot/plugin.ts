@@ -1,7 +1,7 @@
 /** Machines that boot from the network. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { boot } from './service/declaration.ts'
 
 declare module '../../node/config/services.ts' {
@@ -10,9 +10,8 @@ declare module '../../node/config/services.ts' {
   }
 }
 
-export const bootPlugin: LabPlugin = {
+export const bootFeature = declareFeature({
   name: 'boot',
-  order: 120,
   services: { boot },
   effects: {
     writes: ['services.boot.directory'],
@@ -39,4 +38,6 @@ export const bootPlugin: LabPlugin = {
       },
     },
   ],
-}
+  topics: { 'Fleet management': ['boot'] },
+  commands: async () => (await import('./cli/boot-commands.ts')).BOOT_COMMANDS,
+})

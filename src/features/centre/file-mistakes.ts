@@ -5,14 +5,15 @@ import { rulesOf } from '../../node/config/filter.ts'
 import { loneKeyLines } from '../../node/config/impair-entries.ts'
 import { validNodeConfig } from '../../node/config/meaning.ts'
 import { ConfigError, keyedText } from '../../node/config/yaml-reader.ts'
+import type { Features } from '../../node/features.ts'
 import { kernelSideMistakes } from '../../node/links/kernel-side.ts'
 import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
 import { changedKeys, restartedServices } from './managed/live-keys.ts'
 
 /** @returns one line for each mistake, which begins with its key */
-export function mistakesOf(file: unknown): string[] {
+export function mistakesOf(features: Features, file: unknown): string[] {
   try {
-    const config = checkNodeConfig(file)
+    const config = checkNodeConfig(features, file)
     const { filter } = config
     if (filter !== undefined && filter.file === undefined) readCommands(...rulesOf(filter, '.'))
     return kernelSideMistakes(config)
@@ -20,18 +21,24 @@ export function mistakesOf(file: unknown): string[] {
     if (!(error instanceof ConfigError)) return [`filter: ${(error as Error).message}`]
     const lines = error.problems.map(keyedText)
     // A list of modules is never merged with another, so this is a mistake also in a file that lacks keys.
-    return validNodeConfig(file) === null ? [...lines, ...loneKeyLines(file)] : lines
+    return validNodeConfig(features, file) === null ? [...lines, ...loneKeyLines(file)] : lines
   }
 }
 
 /** @returns the differing keys that a running node cannot apply; none if a file has mistakes */
-export function restartKeysOf(before: unknown, after: unknown): readonly string[] {
-  const [old, next] = [validNodeConfig(before), validNodeConfig(after)]
-  return old === null || next === null ? [] : changedKeys(old, next).restart
+export function restartKeysOf(features: Features, before: unknown, after: unknown): readonly string[] {
+  const [old, next] = [validNodeConfig(features, before), validNodeConfig(features, after)]
+  return old === null || next === null ? [] : changedKeys(features, old, next).restart
 }
 
 /** @returns the running services that a node restarts when it applies the change; none if a file has mistakes */
-export function restartedServicesOf(before: unknown, after: unknown): readonly string[] {
-  const [old, next] = [validNodeConfig(before), validNodeConfig(after)]
-  return old === null || next === null ? [] : restartedServices(old, next)
+export function restartedServicesOf(features: Features, before: unknown, after: unknown): readonly string[] {
+  const [old, next] = [validNodeConfig(features, before), validNodeConfig(features, after)]
+  return old === null || next === null ? [] : restartedServices(features, old, next)
 }
+
+export const fileChecks = (features: Features) => ({
+  mistakesOf: mistakesOf.bind(null, features),
+  restartKeysOf: restartKeysOf.bind(null, features),
+  restartedServicesOf: restartedServicesOf.bind(null, features),
+})

@@ -2,7 +2,7 @@
 
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import type { Node } from '../../node/node.ts'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -55,7 +55,7 @@ function gauges({ services }: Node): MetricFamily[] {
   ]
 }
 
-export const centreInNode: Partial<NodePlugin> = {
+export const centreInNode: Partial<NodeFeature> = {
   agent: {
     joinSupervisor: async env =>
       env[KEEPER_VARIABLE] === undefined ? null : (await import('./keeper/kept-child.ts')).joinKeeper(),

@@ -1,11 +1,11 @@
 /** No option of a node file escapes the declaration of what it may do. */
 import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { nodeSchema } from '../../node/config/schema.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { LAZY_MODULES } from '../../node/modules/builtin-modules.ts'
-import { Node } from '../../node/node.ts'
 import { optionsWith, withoutSecrets } from '../../node/services/option-effects.ts'
 import { isDriver } from '../../stack/streams/module.ts'
 import { nodeFileOf, OWN_KEYS } from './service/config/node-file.ts'
@@ -38,8 +38,9 @@ function optionsOf(
   ]
 }
 
-const OPTIONS = optionsOf(nodeSchema() as unknown as Form)
+const OPTIONS = optionsOf(nodeSchema(FEATURES) as unknown as Form)
 const DECLARED = optionsWith(
+  FEATURES,
   'runs',
   'writes',
   'serves',
@@ -53,8 +54,8 @@ const isIn = (path: TreePath, key: TreePath) => key.every((word, at) => word ===
 
 describe('the effects of options', () => {
   it('are declared by the core or a plug-in, if only as harmless, for each that accepts a path', () => {
-    const harmless = optionsWith('harmless').map(key => key.join('.'))
-    const declared = [...optionsWith('runs', 'writes', 'serves', 'foreign'), ...OWN_KEYS]
+    const harmless = optionsWith(FEATURES, 'harmless').map(key => key.join('.'))
+    const declared = [...optionsWith(FEATURES, 'runs', 'writes', 'serves', 'foreign'), ...OWN_KEYS]
     const undeclared = OPTIONS.filter(({ takesPath }) => takesPath)
       .filter(({ path }) => !declared.some(key => isIn(path, key)))
       .map(({ path }) => path.join('.'))
@@ -69,8 +70,8 @@ describe('the effects of options', () => {
   })
 
   it("are declared for each service that takes a cluster's work", () => {
-    const workers = declaredServices().filter(([, { needs = {} }]) => 'member' in needs)
-    expect(optionsWith('takesWork')).toEqual(
+    const workers = declaredServices(FEATURES).filter(([, { needs = {} }]) => 'member' in needs)
+    expect(optionsWith(FEATURES, 'takesWork')).toEqual(
       expect.arrayContaining(workers.map(([name]) => ['services', name])),
     )
   })
@@ -80,7 +81,7 @@ describe('the effects of options', () => {
     const { registry } = node.runtime
     const names = [...registry.names().filter(name => !isDriver(registry.find(name))), ...LAZY_MODULES]
     await node.close()
-    const declared = optionsWith('writes').flatMap(key => (key[0] === 'autopush' ? key[3]! : []))
+    const declared = optionsWith(FEATURES, 'writes').flatMap(key => (key[0] === 'autopush' ? key[3]! : []))
     const withoutFiles = ['ether', 'filter', 'impair', 'integrity', 'null', 'rpcmod']
     expect(names.filter(name => !declared.includes(name)).sort()).toEqual(withoutFiles)
   })
@@ -92,7 +93,7 @@ describe('a node with modules.trusted', () => {
   const unsigned = { version: 1, name: 'n1', trust, links: [link], cluster: { name: 'a' } }
   const own = { ...unsigned, modules: { trusted: ['k'] } }
   const configOf = (file: object, values: object = {}) =>
-    checkNodeConfig(nodeFileOf({ ...file }, { values: { ...values }, local: [] }))
+    checkNodeConfig(nodeFileOf(FEATURES, { ...file }, { values: { ...values }, local: [] }))
   const directory = '/etc'
 
   it.each([
@@ -129,7 +130,7 @@ describe('a node with modules.trusted', () => {
       { trust: { allow: { store: ['node:c1'], jobs: ['node:c1'], centre: ['node:c1'] } } },
     ]) {
       expect(configOf(working, values)).toEqual(configOf(working))
-      expect(nodeFileOf(idle, { values, local: [] })).not.toEqual(idle)
+      expect(nodeFileOf(FEATURES, idle, { values, local: [] })).not.toEqual(idle)
     }
   })
 
@@ -172,8 +173,10 @@ it('only options of modules and own services are secrets by their name', () => {
     trust: { key: 'n1.key' },
     services: { own: { tokens: { module: './key', publicKey: 'a', maxTokens: 5 } } },
   }
-  expect(withoutSecrets(plain)).toEqual(plain)
-  expect(withoutSecrets({ apiKey: 'a', db: { passwords: ['b'] } }, ['services', 'own', 'shop'])).toEqual({
+  expect(withoutSecrets(FEATURES, plain)).toEqual(plain)
+  expect(
+    withoutSecrets(FEATURES, { apiKey: 'a', db: { passwords: ['b'] } }, ['services', 'own', 'shop']),
+  ).toEqual({
     apiKey: '(secret)',
     db: { passwords: ['(secret)'] },
   })
@@ -190,11 +193,11 @@ it.each([
   ['ssh://git@[fd00::1]:22/a?publicKey=k', 'ssh://git@[fd00::1]:22/a?publicKey=k'],
   ['http://[fd00::1]:80?from=a@b', 'http://[fd00::1]:80?from=a@b'],
 ])('shows %j as %j', (given, shown) => {
-  expect(withoutSecrets(given, ['services', 'own', 'shop'])).toEqual(shown)
+  expect(withoutSecrets(FEATURES, given, ['services', 'own', 'shop'])).toEqual(shown)
 })
 
 it('shows the program of a command, but not its arguments', () => {
-  expect(withoutSecrets({ power: { on: ['ipmitool', '-Pa'], timeoutMs: 5 } })).toEqual({
+  expect(withoutSecrets(FEATURES, { power: { on: ['ipmitool', '-Pa'], timeoutMs: 5 } })).toEqual({
     power: { on: ['ipmitool', '(secret)'], timeoutMs: 5 },
   })
 })

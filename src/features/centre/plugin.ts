@@ -1,9 +1,10 @@
 /** The centre, and the nodes that it manages. */
 
 import { CENTRE_KEYS_RULE } from '../../distributed/store/protocol/port.ts'
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { centreInNode } from './in-node.ts'
 import { CENTRE_EVENTS } from './lab/events.ts'
+import { centreInLab } from './lab/in-lab.ts'
 import { centreSchema } from './options.ts'
 import { centre } from './service/declaration.ts'
 import { COMMANDS_RULE } from './service/protocol/settings.ts'
@@ -42,9 +43,8 @@ declare module '../../node/services/declaration.ts' {
 export type * from './in-node.ts'
 export type * from './lab/in-lab.ts'
 
-export const centrePlugin: LabPlugin = {
+export const centreFeature = declareFeature({
   name: 'centre',
-  order: 100,
   ...centreInNode,
   keys: { centre: centreSchema },
   keysBefore: 'trust',
@@ -52,7 +52,7 @@ export const centrePlugin: LabPlugin = {
     context: () => ({
       centres: node.config.centre?.address,
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
-      loadFileCheck: () => import('./file-mistakes.ts'),
+      loadFileCheck: async () => (await import('./file-mistakes.ts')).fileChecks(node.features),
     }),
   }),
   services: { centre },
@@ -64,4 +64,11 @@ export const centrePlugin: LabPlugin = {
   },
   events: CENTRE_EVENTS,
   players: async () => [(await import('./lab/lab-operator.ts')).LabOperator],
-}
+  ...centreInLab,
+  topics: { 'Fleet management': ['centre', 'config', 'upgrade'] },
+  commands: async () => (await import('./cli/commands.ts')).COMMANDS,
+  dryRun: async config => (await import('./cli/dry-run.ts')).dryRun(config),
+  statusText: async ({ centre }) => ({
+    lines: centre && (await import('./cli/status-lines.ts')).centreLines(centre),
+  }),
+})

@@ -7,8 +7,9 @@ import {
   type StoreLocation,
 } from '../../distributed/serving/cluster-options.ts'
 import type { StoreClient } from '../../distributed/store/client/client.ts'
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { CLUSTER_EVENTS } from './lab/events.ts'
+import { clusterInLab } from './lab/in-lab.ts'
 import { jobs } from './service/jobs/declaration.ts'
 import { mapreduce } from './service/mapreduce/declaration.ts'
 import { member } from './service/member/declaration.ts'
@@ -55,13 +56,15 @@ declare module '../../node/services/declaration.ts' {
 
 export type * from './lab/in-lab.ts'
 
-export const clusterPlugin: LabPlugin = {
+export const clusterFeature = declareFeature({
   name: 'cluster',
-  order: 80,
   keys: { cluster: clusterSchema },
   keysBefore: 'trust',
   sharedKeys: ['cluster'],
-  complete: config => ({ ...config, services: inCluster(config.services, config.cluster) }),
+  complete: (config, features) => ({
+    ...config,
+    services: inCluster(features, config.services, config.cluster),
+  }),
   aroundServices: shareStores,
   services: { member, mapreduce, jobs, programs },
   effects: {
@@ -78,4 +81,11 @@ export const clusterPlugin: LabPlugin = {
   },
   events: CLUSTER_EVENTS,
   players: async () => (await import('./lab/players.ts')).PLAYERS,
-}
+  ...clusterInLab,
+  topics: {
+    'RPC and services': ['service'],
+    'Replicated stores': ['cluster'],
+    'Batch jobs': ['job', 'mapreduce', 'mapreduce-filter'],
+  },
+  commands: async () => (await import('./cli/commands.ts')).COMMANDS,
+})

@@ -1,6 +1,7 @@
 /** The console, and the power of machines. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
+import { powerInLab } from './lab/in-lab.ts'
 import { consoleService } from './service/declaration.ts'
 import { powerSchema } from './service/power/options.ts'
 
@@ -18,9 +19,8 @@ declare module '../../node/config/services.ts' {
 
 export type * from './lab/in-lab.ts'
 
-export const consolePlugin: LabPlugin = {
+export const consoleFeature = declareFeature({
   name: 'console',
-  order: 110,
   keys: { power: powerSchema },
   services: { console: consoleService },
   effects: {
@@ -28,4 +28,7 @@ export const consolePlugin: LabPlugin = {
     commands: ['power.on', 'power.off', 'power.state', 'services.console.terminals.*.command'],
     harmless: ['power.on', 'power.off', 'power.state'],
   },
-}
+  ...powerInLab,
+  topics: { 'Fleet management': ['console'] },
+  commands: async () => (await import('./cli/console-commands.ts')).CONSOLE_COMMANDS,
+})

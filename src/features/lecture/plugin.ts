@@ -1,6 +1,6 @@
 /** Elections, fallacies and attacks, for teaching. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { LECTURE_EVENTS } from './lab/events.ts'
 import { election } from './service/declaration.ts'
 
@@ -10,9 +10,8 @@ declare module '../../node/config/services.ts' {
   }
 }
 
-export const lecturePlugin: LabPlugin = {
+export const lectureFeature = declareFeature({
   name: 'lecture',
-  order: 50,
   services: { election },
   effects: {
     writes: ['services.election.directory', 'services.election.name'],
@@ -20,4 +19,6 @@ export const lecturePlugin: LabPlugin = {
   },
   events: LECTURE_EVENTS,
   players: async () => (await import('./lab/players.ts')).PLAYERS,
-}
+  topics: { 'Simulation and teaching': ['election', 'course'] },
+  commands: async () => (await import('./cli/commands.ts')).COMMANDS,
+})

@@ -1,7 +1,7 @@
 /** Services by name, and the DNS server. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
 import type { Node } from '../../node/node.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { names } from './service/declaration.ts'
 import { dns } from './service/dns/declaration.ts'
 
@@ -18,9 +18,8 @@ export async function untilAnnounced(node: Node): Promise<void> {
   await node.services.find(names)?.running.announced
 }
 
-export const namingPlugin: LabPlugin = {
+export const namingFeature = declareFeature({
   name: 'naming',
-  order: 70,
   services: { names, dns },
   effects: { harmless: ['services.dns.domain'] },
   routes: [
@@ -36,4 +35,6 @@ export const namingPlugin: LabPlugin = {
   ],
   untilServing: ({ services: { names } }, control) =>
     typeof names === 'object' && 'announce' in names ? control.announced() : undefined,
-}
+  topics: { 'RPC and services': ['name'] },
+  commands: async () => (await import('./cli/name-commands.ts')).NAME_COMMANDS,
+})

@@ -1,5 +1,6 @@
 /** The file server. */
-import type { LabPlugin } from '../../lab/plugin.ts'
+
+import { declareFeature } from '../shared/declare-feature.ts'
 import { nfs } from './service/declaration.ts'
 
 declare module '../../node/config/services.ts' {
@@ -8,9 +9,8 @@ declare module '../../node/config/services.ts' {
   }
 }
 
-export const nfsPlugin: LabPlugin = {
+export const nfsFeature = declareFeature({
   name: 'nfs',
-  order: 60,
   services: { nfs },
   effects: {
     writes: ['services.nfs', 'trust.allow.nfs'],
@@ -20,4 +20,6 @@ export const nfsPlugin: LabPlugin = {
     const { virtualAddress } = (services['nfs'] || {}) as { readonly virtualAddress?: unknown }
     return typeof virtualAddress === 'string' ? [virtualAddress] : []
   },
-}
+  topics: { 'RPC and services': ['fs'] },
+  commands: async () => (await import('./cli/fs-commands.ts')).FS_COMMANDS,
+})

@@ -1,8 +1,9 @@
 /** Remote procedure calls and rpcbind. */
 
 import { rpcmod } from '../../distributed/rpc/channel/rpcmod.ts'
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { RPC_EVENTS } from './lab/events.ts'
+import { transportInLab } from './lab/in-lab.ts'
 import { rpcbind } from './service/declaration.ts'
 import { transportHooks } from './transport-key.ts'
 
@@ -15,9 +16,8 @@ declare module '../../node/config/services.ts' {
 export type * from './lab/in-lab.ts'
 export type * from './transport-key.ts'
 
-export const rpcPlugin: LabPlugin = {
+export const rpcFeature = declareFeature({
   name: 'rpc',
-  order: 30,
   ...transportHooks,
   builtinModules: [rpcmod],
   services: { rpcbind },
@@ -33,4 +33,7 @@ export const rpcPlugin: LabPlugin = {
   players: async () => [(await import('./lab/lab-calls.ts')).LabCalls],
   // So that every node can be called.
   simServices: { rpcbind: true },
-}
+  ...transportInLab,
+  topics: { 'RPC and services': ['rpc', 'rpcgen'] },
+  commands: async () => (await import('./cli/commands.ts')).COMMANDS,
+})

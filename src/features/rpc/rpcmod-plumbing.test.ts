@@ -1,8 +1,7 @@
 /** `rpcmod` as a node's plumbing has it: pushed by its name on a connection that lives. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
-import { checkNodeConfig } from '../../node/config/config.ts'
-import { Node } from '../../node/node.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { describePlumbing, findStream, pushableModules, pushModule } from '../../node/plumbing/plumbing.ts'
 import { flat } from '../../stack/checks/testing/messages.ts'
 import { TcpConnection } from '../../stack/socket/tcp/connection.ts'

@@ -1,6 +1,6 @@
 /** The key `transport` of node files, which moves all RPC of a node from TCP to a user's transport. */
 import * as v from 'valibot'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 
 export const transportKey = (text: string) =>
   v.pipe(
@@ -20,7 +20,7 @@ declare module '../../node/config/schema.ts' {
   }
 }
 
-export const transportHooks: Partial<NodePlugin> = {
+export const transportHooks: Partial<NodeFeature> = {
   keys: { transport: ofNode },
   keysBefore: 'services',
   check({ kind, transport = 'tcp' }, reportError) {

@@ -1,5 +1,6 @@
 /** Makes a node's RPC use the transport that its file names. */
 import { declaredServices, placedServices } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -8,9 +9,9 @@ import { protocolHosts } from '../../stack/transport/custom.ts'
 import { type ChosenTransport, chooseTransport } from '../../stack/transport/rpc-transport.ts'
 
 /** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
-function calledPorts({ config }: Node): Set<number> {
-  const usual = declaredServices().map(([, { rpcPort }]) => rpcPort)
-  const named = placedServices(config.services)
+function calledPorts({ features, config }: Node): Set<number> {
+  const usual = declaredServices(features).map(([, { rpcPort }]) => rpcPort)
+  const named = placedServices(features, config.services)
     .filter(({ info }) => info.rpcPort !== undefined)
     .map(({ entry }) => (entry as { port?: number }).port)
   return new Set([config.cluster?.port, ...usual, ...named].filter(port => port !== undefined))
@@ -26,11 +27,12 @@ function unknownTransport(name: string, reliable: readonly { readonly name: stri
 
 /** A running node keeps a transport whose file is no longer listed, but would not start again. @throws StackError */
 export async function checkTransportFile(
+  features: Features,
   { transport = 'tcp', modules, signing }: Node['config'],
   directory: string,
 ): Promise<void> {
   if (transport === 'tcp') return
-  const code = await trialCode(signing, directory)
+  const code = await trialCode(features, signing, directory)
   const loaded: { readonly name: string; readonly kind?: string }[] = []
   for (const file of modules) loaded.push(...(await loadModuleFile(file, directory, code)).modules)
   const reliable = loaded.filter(({ kind }) => kind === 'transport')

@@ -1,6 +1,6 @@
 /** The services of the distributed layer in lab files. */
 import { expect, it } from 'vitest'
-import { parseLab } from '../../lab/file/lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 
 it('the directories that a node exports by NFS are relative to the lab file', () => {
   const services = '{nfs: {exports: {data: {directory: share}, all: {directory: /data}}}}'

@@ -4,7 +4,7 @@ import { configuredMembers, parseMemberAddresses } from '../../distributed/state
 import type { MachineMember } from '../../distributed/state-machine/member/member.ts'
 import type { StateMachineStatus } from '../../distributed/state-machine/member/start.ts'
 import type { Node } from '../../node/node.ts'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import { gauge } from '../../node/status/metrics.ts'
 import { stateMachines } from './service/declaration.ts'
 import type { StateMachineEntry } from './service/options.ts'
@@ -25,7 +25,7 @@ function placesFor({ module, members = [], port }: StateMachineEntry) {
   return parseMemberAddresses([...own, ...members], port)
 }
 
-export const stateMachinesInNode: Partial<NodePlugin> = {
+export const stateMachinesInNode: Partial<NodeFeature> = {
   // A program in another process has only the node's names to find the members by.
   complete(config) {
     const named = Object.entries(config.services.stateMachines ?? {})

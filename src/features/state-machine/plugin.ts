@@ -1,6 +1,8 @@
 /** Users' replicated state machines. */
-import type { LabPlugin } from '../../lab/plugin.ts'
+
+import { declareFeature } from '../shared/declare-feature.ts'
 import { stateMachinesInNode } from './in-node.ts'
+import { stateMachinesInLab } from './lab/in-lab.ts'
 import { stateMachines } from './service/declaration.ts'
 
 declare module '../../node/config/services.ts' {
@@ -11,10 +13,8 @@ declare module '../../node/config/services.ts' {
 
 export type * from './in-node.ts'
 
-export const stateMachinePlugin: LabPlugin = {
+export const stateMachineFeature = declareFeature({
   name: 'state-machine',
-  // Before `trust`, which checks a lab's rules against the names of its machines.
-  order: 5,
   ...stateMachinesInNode,
   services: { stateMachines },
   effects: {
@@ -34,4 +34,10 @@ export const stateMachinePlugin: LabPlugin = {
     [/^machine\.leads$/, 'leads'],
     [/^machine\.follows$/, 'leads no more'],
   ],
-}
+  ...stateMachinesInLab,
+  statusText: async ({ stateMachines }) => ({
+    lines:
+      stateMachines && Object.values(stateMachines).map((await import('./cli/status-line.ts')).machineLine),
+  }),
+  moduleChecks: async exported => (await import('./cli/machine-checks.ts')).machineChecks(exported),
+})

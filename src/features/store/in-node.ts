@@ -1,7 +1,7 @@
 /** The store's entries in the status and the metrics of a node. */
 
 import type { Node } from '../../node/node.ts'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import { gauge } from '../../node/status/metrics.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { machineMembersOf } from '../state-machine/in-node.ts'
@@ -29,7 +29,7 @@ function fullDisks(node: Node): DiskUser[] {
   return parts
 }
 
-export const storeInNode: Partial<NodePlugin> = {
+export const storeInNode: Partial<NodeFeature> = {
   status(node) {
     const full = fullDisks(node)
     const server = serverOf(node)

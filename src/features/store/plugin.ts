@@ -1,7 +1,7 @@
 /** The store, its witness and its etcd port. */
 
 import { RAFT_RULE } from '../../distributed/store/protocol/port.ts'
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { storeInNode } from './in-node.ts'
 import { STORE_EVENTS } from './lab/events.ts'
 import { etcd } from './service/etcd/declaration.ts'
@@ -18,9 +18,8 @@ declare module '../../node/config/services.ts' {
 
 export type * from './in-node.ts'
 
-export const storePlugin: LabPlugin = {
+export const storeFeature = declareFeature({
   name: 'store',
-  order: 40,
   ...storeInNode,
   services: { witness, store, etcd },
   effects: {
@@ -40,4 +39,9 @@ export const storePlugin: LabPlugin = {
     [/^store\.leads$/, 'leads'],
     [/^store\.follows$/, 'leads no more'],
   ],
-}
+  topics: { 'Replicated stores': ['kv', 'lease', 'txn', 'journal'] },
+  commands: async () => (await import('./cli/commands.ts')).COMMANDS,
+  statusText: async ({ fullDisks }) => ({
+    warnings: fullDisks?.map(part => ({ message: `the ${part} disk is full: its last write failed` })),
+  }),
+})

@@ -3,6 +3,7 @@
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { type PlacedService, placedServices, portsOf } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import type { Node } from '../../node/node.ts'
 import { kernelAddressOf } from '../../node/services/kernel-options.ts'
 import { tunnelPorts } from '../../node/status/listening.ts'
@@ -36,8 +37,8 @@ export interface NodeAccess {
 /** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
 const WARN_MS_MAX = 30 * 86_400_000
 
-const callersOf = (config: NodeConfig, service: string): readonly string[] =>
-  new Map(Object.entries(withDefaultRules(config.services, config.trust?.allow))).get(service) ??
+const callersOf = (features: Features, config: NodeConfig, service: string): readonly string[] =>
+  new Map(Object.entries(withDefaultRules(features, config.services, config.trust?.allow))).get(service) ??
   DEFAULT_CALLERS
 
 const isSamePort = (a: PortAccess, b: PortAccess): boolean =>
@@ -46,7 +47,7 @@ const isSamePort = (a: PortAccess, b: PortAccess): boolean =>
 export async function describeAccess(node: Node): Promise<NodeAccess> {
   const { config } = node
   const open = (await node.whole?.ports()) ?? listeningPorts(node.runtime)
-  const declared = declaredPorts(config).map(one => {
+  const declared = declaredPorts(node.features, config).map(one => {
     const { address, callers = ANYONE } = open.find(other => isSamePort(one, other)) ?? {}
     // A user's service may have started a guarded server on its port.
     const isOpenToAll = config.trust === undefined && one.callers === ANYONE
@@ -54,7 +55,9 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
   })
   const others = open
     .filter(one => !declared.some(other => isSamePort(one, other) && one.address === other.address))
-    .map(one => (one.state === 'sealed' ? { ...one, callers: callersOf(config, one.service) } : one))
+    .map(one =>
+      one.state === 'sealed' ? { ...one, callers: callersOf(node.features, config, one.service) } : one,
+    )
   const tunnels = [...node.links.values()]
     .flatMap(tunnelPorts)
     .map((one): PortAccess => ({ ...one, state: 'tunnel', callers: ['its peers'] }))
@@ -86,16 +89,16 @@ function placesOf({ info, options, entry }: PlacedService, { trust, transport = 
   )
 }
 
-function declaredPorts(config: NodeConfig): PortAccess[] {
+function declaredPorts(features: Features, config: NodeConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
-  return placedServices(config.services).flatMap(owner =>
+  return placedServices(features, config.services).flatMap(owner =>
     placesOf(owner, config).flatMap(({ plain = false, ...place }): PortAccess[] => {
       const [name, info] = [owner.hosted ?? owner.name, owner.info]
       if (!hasTrust) {
         const callers = admittedBy(owner, config, place.kernel !== null)
         return [{ service: name, ...place, state: 'open', callers }]
       }
-      const callers = info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
+      const callers = info.underTrust?.hasOwnTls !== true ? callersOf(features, config, name) : ANYONE
       if (place.protocol === 'tcp' && !plain) {
         const from = ownFrom(owner, config)
         const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
@@ -106,7 +109,7 @@ function declaredPorts(config: NodeConfig): PortAccess[] {
               service,
               ...place,
               state: 'sealed',
-              callers: callersOf(config, service),
+              callers: callersOf(features, config, service),
             }),
           ),
         ]

@@ -12,7 +12,7 @@ export function gateHooks(node: ServicesHost): ServiceHooks {
       const trust = trustOf(runtime)
       if (trust === null) return undefined
       return load(() => import('./service-gate.ts')).then(({ startGate }) => {
-        gate = startGate(runtime, trust, services, config.trust?.plain ?? [], gate)
+        gate = startGate(node.features, runtime, trust, services, config.trust?.plain ?? [], gate)
       })
     },
     counters: () =>

@@ -8,7 +8,7 @@ import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
 import { readKeyWord } from '../../distributed/trust/signatures/key-word.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { Node } from '../../node/node.ts'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import { processorTask } from '../../node/tasks/tasks.ts'
@@ -43,7 +43,7 @@ export const ownCertificateProblem = (runtime: Runtime): CertificateProblem | nu
 async function trust(node: Node, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
   const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
-  const credentials = startTrust(node, node.config.trust!, machine, directory)
+  const credentials = startTrust(node.features, node, node.config.trust!, machine, directory)
   certificateChecks.set(node.runtime, () => certificateProblemOf(credentials))
 }
 
@@ -73,7 +73,7 @@ function gauges(node: Node): MetricFamily[] {
   ]
 }
 
-export const trustInNode: Partial<NodePlugin> = {
+export const trustInNode: Partial<NodeFeature> = {
   builtinModules: [integrityModule],
   joinProcessor({ runtime, processors }) {
     processors!.handle(FOLLOW_CREDENTIALS, state => {

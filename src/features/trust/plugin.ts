@@ -1,8 +1,9 @@
 /** Certificates, TLS, signed code and the authority. */
 
-import type { LabPlugin } from '../../lab/plugin.ts'
+import { declareFeature } from '../shared/declare-feature.ts'
 import { gateHooks } from './gate-hooks.ts'
 import { trustInNode } from './in-node.ts'
+import { trustInLab } from './lab/in-lab.ts'
 import { trustSchema } from './options.ts'
 import { authority } from './service/authority/declaration.ts'
 import { checkRules } from './trust-rules.ts'
@@ -22,9 +23,8 @@ declare module '../../node/config/services.ts' {
 export type * from './in-node.ts'
 export type * from './lab/in-lab.ts'
 
-export const trustPlugin: LabPlugin = {
+export const trustFeature = declareFeature({
   name: 'trust',
-  order: 10,
   ...trustInNode,
   keys: { trust: trustSchema },
   keysBefore: 'services',
@@ -69,4 +69,11 @@ export const trustPlugin: LabPlugin = {
     },
   ],
   simLog: [[/^tls\./, 'logs']],
-}
+  ...trustInLab,
+  topics: { Security: ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group'] },
+  commands: async () => (await import('./cli/commands.ts')).COMMANDS,
+  statusText: async status => ({
+    warnings: [status.certificateProblem, status.overdueRevocation].filter(one => one !== undefined),
+  }),
+  doctor: async invocation => (await import('./cli/open-ports.ts')).openPorts(invocation),
+})

@@ -2,6 +2,7 @@
 
 import { type GatedService, NodeGate } from '../../distributed/trust/gate/node-gate.ts'
 import { placedServices, portsOf, type ServicesConfig } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import { setPlainPeers } from '../../stack/socket/trusted.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { setGate } from '../../stack/transport/gate.ts'
@@ -12,13 +13,14 @@ import type { Trust } from '../../stack/transport/trust.ts'
  * @param plain - addresses and prefixes that the node calls without TLS
  */
 export function startGate(
+  features: Features,
   runtime: Runtime,
   trust: Trust,
   services: ServicesConfig,
   plain: readonly string[],
   gate = new NodeGate(runtime, trust),
 ): NodeGate {
-  gate.services = placedServices(services).flatMap(({ info, options, ...keys }): GatedService[] => {
+  gate.services = placedServices(features, services).flatMap(({ info, options, ...keys }): GatedService[] => {
     const name = keys.hosted ?? keys.name
     const { protocols, checksCalls, hosted, hasOwnTls = false } = info.underTrust ?? {}
     // A service that has an entry declares its ports, and opens no others.

@@ -12,6 +12,7 @@ import {
 import { readOwnCredentials, watchCredentials } from '../../distributed/trust/certificates/watched-files.ts'
 import { enableTrust, type TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { ServicesConfig } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { isPem } from '../../stack/base/text/pem.ts'
@@ -31,6 +32,7 @@ export { certificateProblemOf } from './own-certificate.ts'
  * @throws StackError if a file is missing or unusable
  */
 export function startTrust(
+  features: Features,
   {
     runtime,
     config: { services },
@@ -57,13 +59,13 @@ export function startTrust(
   // Files change in real time, which a simulation must not depend on.
   if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
   logCertificateProblems(runtime, credentials, machine instanceof HostMachine)
-  useCredentials(runtime, credentials, withDefaultRules(services, config.allow))
+  useCredentials(runtime, credentials, withDefaultRules(features, services, config.allow))
   return credentials
 }
 
 /** Starts `trust` on a further processor, with the credentials of the first, or changes its rules. */
-export function followTrust({ runtime, config }: ProgramNode, state: CredentialState): void {
-  const allow = withDefaultRules(config.services, config.trust?.allow)
+export function followTrust({ features, runtime, config }: ProgramNode, state: CredentialState): void {
+  const allow = withDefaultRules(features, config.services, config.trust?.allow)
   const trust = trustOf(runtime) as TlsTrust | null
   if (trust !== null) return trust.setRules(allow)
   const credentials = new HeldCredentials({ roots: state.roots, wallMs: runtime.wallMs })

@@ -1,7 +1,8 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
 
 import { configured, declaredServices, type ServicesConfig } from '../../node/config/services.ts'
-import type { NodePlugin } from '../../node/plugin.ts'
+import type { Features } from '../../node/features.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import type { TrustConfig } from './options.ts'
 
@@ -11,33 +12,37 @@ type Rules = TrustConfig['allow']
 export const DEFAULT_CALLERS: readonly string[] = ['node:*', 'person:*', 'balancer:*']
 
 /** The services that admit only nodes, each with the reason. */
-const nodesOnly = (services: ServicesConfig): [name: string, reason: string][] =>
-  configured(services).flatMap(({ name, info, options }) => {
+const nodesOnly = (features: Features, services: ServicesConfig): [name: string, reason: string][] =>
+  configured(features, services).flatMap(({ name, info, options }) => {
     const reason = info.underTrust?.onlyNodes?.(options) ?? null
     return reason === null ? [] : [[name, reason]]
   })
 
-export function withDefaultRules(services: ServicesConfig, allow: Rules = {}): Rules {
-  const defaults = declaredServices().map(([name, { underTrust }]) => {
+export function withDefaultRules(features: Features, services: ServicesConfig, allow: Rules = {}): Rules {
+  const defaults = declaredServices(features).map(([name, { underTrust }]) => {
     const inherited = underTrust?.inherits === undefined ? undefined : allow[underTrust.inherits]
     return { ...underTrust?.rules, ...(inherited === undefined ? {} : { [name]: inherited }) }
   })
   // These do for a caller whatever it asks, so a certificate that was issued for another purpose is not enough.
-  const closed = configured(services).flatMap(({ name, info, options }) =>
+  const closed = configured(features, services).flatMap(({ name, info, options }) =>
     info.underTrust?.obeysCallers === true ? (info.underTrust.hosted?.(options) ?? [name]) : [],
   )
   return Object.assign(
     {},
     ...closed.map(name => ({ [name]: ['node:*', 'group:root'] })),
     ...defaults,
-    ...nodesOnly(services).map(([name]) => ({ [name]: ['node:*'] })),
+    ...nodesOnly(features, services).map(([name]) => ({ [name]: ['node:*'] })),
     allow,
   )
 }
 
 /** The rules that would give a node's rights to other callers. */
-const tooWideRules = (services: ServicesConfig, allow: Rules): [name: string, message: string][] =>
-  nodesOnly(services).flatMap(([name, reason]) => {
+const tooWideRules = (
+  features: Features,
+  services: ServicesConfig,
+  allow: Rules,
+): [name: string, message: string][] =>
+  nodesOnly(features, services).flatMap(([name, reason]) => {
     const others = allow[name]?.filter(caller => !caller.startsWith('node:')) ?? []
     return others.length === 0
       ? []
@@ -48,10 +53,10 @@ const tooWideRules = (services: ServicesConfig, allow: Rules): [name: string, me
  * The names that `trust.allow` may have. Built-in services count even if they are off, so that nodes can share rules.
  * @param services - of a node or lab file
  */
-export const ruleNames = (services: Readonly<Record<string, unknown>>): string[] => [
+export const ruleNames = (features: Features, services: Readonly<Record<string, unknown>>): string[] => [
   'rpc',
   ...new Set(
-    declaredServices().flatMap(([name, { underTrust }]) => [
+    declaredServices(features).flatMap(([name, { underTrust }]) => [
       ...(underTrust?.hosted?.(services[name] ?? {}) ?? [name]),
       ...Object.keys(underTrust?.rules ?? {}),
     ]),
@@ -64,8 +69,11 @@ export const unknownRules = (allow: Rules, known: readonly string[]): [name: str
     .filter(name => !known.includes(name) && !name.includes('.'))
     .map(name => [name, `no service is called ${JSON.stringify(name)}; ${didYouMean(name, known)}`])
 
-export const checkRules: NonNullable<NodePlugin['check']> = ({ trust, services }, say) => {
+export const checkRules: NonNullable<NodeFeature['check']> = ({ trust, services }, say, features) => {
   if (trust === undefined) return
-  const wrong = [...unknownRules(trust.allow, ruleNames(services)), ...tooWideRules(services, trust.allow)]
+  const wrong = [
+    ...unknownRules(trust.allow, ruleNames(features, services)),
+    ...tooWideRules(features, services, trust.allow),
+  ]
   for (const [name, message] of wrong) say(['trust', 'allow', name], message)
 }

@@ -9,6 +9,7 @@
 
 import { validNodeConfig } from '../../node/config/meaning.ts'
 import { ControlPort, errorAnswer, readText, sendJson } from '../../node/control/control.ts'
+import type { Features } from '../../node/features.ts'
 import { tuneCompiler } from '../../node/loop/tune-v8.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
 import { Node } from '../../node/node.ts'
@@ -32,8 +33,8 @@ import { Cables } from './cables.ts'
 /** Memory for the frames on all links, in bytes. Only the part that was ever in use is resident. */
 const ARENA_BYTES = Math.min(2 ** 30, Math.floor(grantedMemoryBytes() / 4))
 
-export async function runCable(name: string, state: string): Promise<void> {
-  const openLab = (): RunningLab => new RunningLab(name, loadShim(), state, true)
+export async function runCable(features: Features, name: string, state: string): Promise<void> {
+  const openLab = (): RunningLab => new RunningLab(features, name, loadShim(), state, true)
   const lab = openLab()
   const { seed, code, machines } = lab.topology
 
@@ -41,8 +42,9 @@ export async function runCable(name: string, state: string): Promise<void> {
     console.error(error)
     process.exit(1)
   }
-  const node = await Node.start(
-    validNodeConfig({
+  const node = await Node.open(
+    features,
+    validNodeConfig(features, {
       version: 1,
       name: FABRIC,
       // Users' modules on two machines must not draw the same numbers.

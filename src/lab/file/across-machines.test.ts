@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { parseLab } from '../../entry/lab.ts'
 import { refuseAcrossMachines } from './across-machines.ts'
-import { parseLab } from './lab-file.ts'
 
 function check(text: string): void {
   const lab = parseLab('f', `{version: 1, name: x, ${text}}`)

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { type LabFileOptions, parseLab } from './lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
+import type { LabFileOptions } from './lab-file.ts'
 
 const FILE = `version: 1
 name: t

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest'
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
+import { checkNodeConfig } from '../../entry/node.ts'
 import { arenaBytes } from './arena-sizes.ts'
 import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
-import { parseLab } from './lab-file.ts'
 import { unlinkedConfigOf } from './namespace-wiring.ts'
 
 it("a node's memory depends on the number of nodes that it is connected with", () => {
@@ -28,8 +29,8 @@ it.each(['sim', 'netns'] as const)('large buffers raise the limits that follow f
   const configs = topology.nodes.map(node =>
     checkNodeConfig(
       mode === 'sim'
-        ? inprocConfigOf(topology, node, wiresOf(topology), null)
-        : unlinkedConfigOf(topology, node, { control: false, ipc: 'x' }),
+        ? inprocConfigOf(FEATURES, topology, node, wiresOf(topology), null)
+        : unlinkedConfigOf(FEATURES, topology, node, { control: false, ipc: 'x' }),
     ),
   )
   expect(configs.map(({ arena }) => arena.size / 2 ** 20)).toEqual([384, 384, 2_047, 128, 64])

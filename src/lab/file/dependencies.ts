@@ -1,6 +1,7 @@
 /** In which order nodes start and end. */
 
-import { labPlugins } from '../plugin.ts'
+import type { Features } from '../../node/features.ts'
+import { labHooks } from '../plugin.ts'
 import type { LabNode } from '../topology/topology.ts'
 
 /** @returns the names along a cycle, the first again at the end; null if there is no cycle */
@@ -41,9 +42,9 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 /** The turn in which most nodes end. */
 export const LAST_TURN = 2
 
-export const endingTurn = (node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.min(LAST_TURN, ...labPlugins().map(plugin => plugin.endingTurn?.(node) ?? LAST_TURN))
+export const endingTurn = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>
+  Math.min(LAST_TURN, ...labHooks(features).map(plugin => plugin.endingTurn?.(node, features) ?? LAST_TURN))
 
 /** Further time between SIGTERM and SIGKILL for a node, in ms. */
-export const graceMsOf = (node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.max(0, ...labPlugins().map(plugin => plugin.graceMs?.(node) ?? 0))
+export const graceMsOf = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>
+  Math.max(0, ...labHooks(features).map(plugin => plugin.graceMs?.(node) ?? 0))

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { nodeOf, type Topology } from '../topology/topology.ts'
 import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
-import { parseLab } from './lab-file.ts'
 import { namespaceConfigOf } from './namespace-wiring.ts'
 
 const MAC = '02:00:00:00:00:0a'
@@ -14,11 +15,11 @@ describe('the key "mac"', () => {
     const link = `{endpoints: [a, b], ${at('a', MAC.toUpperCase())}}`
     const [netns, sim] = [lab('ethernet: true', link), lab('ethernet: true, mode: sim', link)]
     const configs = [
-      namespaceConfigOf(netns, nodeOf(netns, 'a'), {
+      namespaceConfigOf(FEATURES, netns, nodeOf(netns, 'a'), {
         sockets: { control: false, ipc: '' },
         fabric: '/fabric',
       }),
-      inprocConfigOf(sim, nodeOf(sim, 'a'), wiresOf(sim), null),
+      inprocConfigOf(FEATURES, sim, nodeOf(sim, 'a'), wiresOf(sim), null),
     ]
     for (const { links } of configs) expect(links![1]).toMatchObject({ name: 'eth0', mac: MAC })
   })

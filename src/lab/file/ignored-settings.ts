@@ -6,8 +6,9 @@ import { impairEntries, loneImpairKeys } from '../../node/config/impair-entries.
 import { eventPlaces, splitWords } from '../../node/config/impair-words.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { type ConfigFile, NO_FILE } from '../../node/config/yaml-reader.ts'
+import type { Features } from '../../node/features.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
-import { labPlugins } from '../plugin.ts'
+import { labHooks } from '../plugin.ts'
 import type { Complaint } from '../topology/complaints.ts'
 import { HOST_REPLACED } from '../topology/ignored.ts'
 import type { LabInput } from '../topology/schema.ts'
@@ -46,8 +47,8 @@ const loneEventValues = (written: LabInput): Complaint[] =>
     'keep' in impair ? [] : loneImpairKeys({ impair }).map(({ message }) => ({ path, message })),
   )
 
-function realTimeServices({ nodes }: LabInput): Complaint[] {
-  const names = declaredServices().flatMap(([name, { needsRealTime }]) => (needsRealTime ? name : []))
+function realTimeServices(features: Features, { nodes }: LabInput): Complaint[] {
+  const names = declaredServices(features).flatMap(([name, { needsRealTime }]) => (needsRealTime ? name : []))
   const message = 'has no effect in mode sim; it needs --mode inproc or netns'
   return Object.entries(nodes).flatMap(([node, keys]) =>
     names
@@ -56,12 +57,12 @@ function realTimeServices({ nodes }: LabInput): Complaint[] {
   )
 }
 
-const unplayableEvents = ({ events = [] }: LabInput, mode: LabMode): Complaint[] =>
+const unplayableEvents = (features: Features, { events = [] }: LabInput, mode: LabMode): Complaint[] =>
   events.flatMap((event, i) =>
     Object.entries(event).flatMap(([when, what]) => {
       const action = splitWords(what)[0] as LabAction
       const message = `"${action}" cannot be played in mode ${mode}; it needs --mode sim`
-      return canPlay(action, mode) ? [] : { path: ['events', i, when], message }
+      return canPlay(features, action, mode) ? [] : { path: ['events', i, when], message }
     }),
   )
 
@@ -72,6 +73,7 @@ function replacedHosts({ mode, nodes }: Topology): Complaint[] {
 }
 
 export function ignoredSettings(
+  features: Features,
   topology: Topology,
   { file, input, asWritten, onMachines }: ReadFile,
 ): IgnoredSetting[] {
@@ -88,13 +90,13 @@ export function ignoredSettings(
   const always = [
     ...loneLinkValues(written),
     ...loneShareModules(input, topology),
-    ...idleKeys(written, mode, onMachines),
-    ...labPlugins().flatMap(plugin => plugin.ignoredInLab?.(written, mode) ?? []),
-    ...namedOnce(mode === 'sim' ? realTimeServices(input) : []).map(asWritten),
+    ...idleKeys(features, written, mode, onMachines),
+    ...labHooks(features).flatMap(plugin => plugin.ignoredInLab?.(written, mode) ?? []),
+    ...namedOnce(mode === 'sim' ? realTimeServices(features, input) : []).map(asWritten),
   ]
   const inPlay = [
     ...loneEventValues(written),
-    ...namedOnce(unplayableEvents(input, mode), () => '').map(asWritten),
+    ...namedOnce(unplayableEvents(features, input, mode), () => '').map(asWritten),
     ...namedOnce(replacedHosts(topology)).map(asWritten),
   ]
   return [...always.map(setting), ...inPlay.map(one => ({ ...setting(one), onlyInPlay: true }))]

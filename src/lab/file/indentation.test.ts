@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { parseNodeConfig } from '../../node/config/config.ts'
-import { parseLab } from './lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
+import { parseNodeConfig } from '../../entry/node.ts'
 
 /** Lines of a refusal, without the file's name. */
 function refusal(read: () => unknown): string[] {

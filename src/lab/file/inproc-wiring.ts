@@ -4,6 +4,7 @@
  */
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { Features } from '../../node/features.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { parseMac } from '../../stack/base/address/mac.ts'
 import { linkLocalOf } from '../../stack/inet/ether/interface-identifier.ts'
@@ -112,6 +113,7 @@ function linkLocalAt(end: LinkEnd): string[] {
  * @param defers - leave out the deferred wires and all routes
  */
 export function inprocConfigOf(
+  features: Features,
   topology: Topology,
   node: LabNode,
   wires: readonly PlannedWire[],
@@ -171,8 +173,8 @@ export function inprocConfigOf(
     forwarding: node.forward ?? true,
     ...(topology.multipath && { multipath: true }),
     links: [self, ...links, ...tunnelLinks(node)],
-    routes: defers ? [] : wireRoutes(topology, node, wireFinder(wires, node.name)),
+    routes: defers ? [] : wireRoutes(features, topology, node, wireFinder(wires, node.name)),
     services: { ...node.services },
-    ...inheritedConfig(topology, node),
+    ...inheritedConfig(features, topology, node),
   } as NodeConfigInput
 }

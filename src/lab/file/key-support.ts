@@ -4,6 +4,7 @@
  * Plug-ins declare where their own keys act.
  */
 
+import type { Features } from '../../node/features.ts'
 import type { LabNodeKeys } from '../plugin.ts'
 import type { Complaint, LabKeyPath } from '../topology/complaints.ts'
 import { LINK_KEYS } from '../topology/link-keys.ts'
@@ -95,14 +96,19 @@ const NEEDS_OF_PLUGINS: Readonly<Record<LabNodeKeys['actOn'], readonly KeyNeed[]
   'all nodes': [],
 }
 
-function needsOf(level: keyof typeof KEY_SUPPORT, key: string): readonly KeyNeed[] | undefined {
-  const declared = level === 'node' && declaredNodeKeys().find(({ keys = {} }) => Object.hasOwn(keys, key))
+function needsOf(
+  features: Features,
+  level: keyof typeof KEY_SUPPORT,
+  key: string,
+): readonly KeyNeed[] | undefined {
+  const declared =
+    level === 'node' && declaredNodeKeys(features).find(({ keys = {} }) => Object.hasOwn(keys, key))
   return declared ? NEEDS_OF_PLUGINS[declared.actOn] : KEY_SUPPORT[level].get(key)
 }
 
 /** False for a key under `defaults` that nodes of this kind do not get. Undeclared keys are passed on to stacks. */
-export function suitsKind(key: string, kind: NodeKind): boolean {
-  const needs = needsOf('node', key) ?? [stack]
+export function suitsKind(features: Features, key: string, kind: NodeKind): boolean {
+  const needs = needsOf(features, 'node', key) ?? [stack]
   const use: KeyUse = {
     mode: 'netns',
     ethernet: false,
@@ -130,13 +136,18 @@ const asksForNothing = (key: string, value: unknown): boolean =>
   (Array.isArray(value) || key === 'services') && Object.keys(value ?? {}).length === 0
 
 /** Names each key without an effect once, at its first place. @param input - as it is written */
-export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Complaint[] {
+export function idleKeys(
+  features: Features,
+  input: LabInput,
+  mode: LabMode,
+  onMachines = false,
+): Complaint[] {
   const ethernet = input.ethernet === true
   const found: Complaint[] = []
   const look = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
     for (const [key, value] of Object.entries(keys)) {
       if (asksForNothing(key, value)) continue
-      const needs = value === undefined ? [] : (needsOf(level, key) ?? [])
+      const needs = value === undefined ? [] : (needsOf(features, level, key) ?? [])
       const lacks = kinds.map(kind =>
         needs
           .map(need => need({ mode, ethernet, onMachines, kind, value, isDefault: path[0] === 'defaults' }))

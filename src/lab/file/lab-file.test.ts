@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { parseLab, readLab } from '../../entry/lab.ts'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
 import type { Topology } from '../topology/topology.ts'
-import { parseLab, readLab } from './lab-file.ts'
 
 const EXAMPLES = fileURLToPath(new URL('../../../docs/examples/labs/', import.meta.url))
 

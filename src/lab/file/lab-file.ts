@@ -7,6 +7,7 @@ import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { TraceFiles } from '../../node/config/trace-file.ts'
 import { type ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { Complain, Complaint } from '../topology/complaints.ts'
@@ -30,8 +31,8 @@ import { placeServices } from './service-places.ts'
 import { readWithVariables, type Variables } from './variables.ts'
 
 /** The places of services, whose options are checked with the file of each node. */
-function servicesInLab(): v.GenericSchema {
-  const node = v.object({ services: servicesSchema() })
+function servicesInLab(features: Features): v.GenericSchema {
+  const node = v.object({ services: servicesSchema(features) })
   return v.object({ nodes: v.record(v.string(), node), defaults: v.object({ node }) })
 }
 
@@ -65,9 +66,14 @@ export interface LabFileOptions {
  * @param name - the file's name, for error messages
  * @throws {@link ConfigError} if the file is invalid
  */
-export function parseLab(name: string, text: string, options: LabFileOptions = {}): Topology {
-  const { file, variables, unused } = readWithVariables(name, text, options.variables)
-  const { input: written, refuse, asWritten } = inputOf(file)
+export function parseLab(
+  features: Features,
+  name: string,
+  text: string,
+  options: LabFileOptions = {},
+): Topology {
+  const { file, variables, unused } = readWithVariables(features, name, text, options.variables)
+  const { input: written, refuse, asWritten } = inputOf(features, file)
   const mode = labMode(options.mode ?? written.mode)
   // A simulation must give the same run for the same file, whatever other labs are up.
   const running = mode === 'netns' ? options.running : undefined
@@ -77,15 +83,15 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   refuse(new TraceFiles(directory, file.budget).load(copy, copiesIn(copy, mode)))
   const numbers = running?.(copy.name)?.numbers
   const expand = (input: LabInput) => {
-    const { links, complaints: ofLinks } = placeLinkModules(input, directory)
-    return { ofLinks, ...expandLab({ ...input, links }, mode, directory, numbers) }
+    const { links, complaints: ofLinks } = placeLinkModules(features, input, directory)
+    return { ofLinks, ...expandLab(features, { ...input, links }, mode, directory, numbers) }
   }
   const drawn = expand(copy)
   const migrated = drawn.complaints.length === 0 ? migrateLab(copy, drawn.topology, directory) : null
   const input = migrated?.input ?? copy
   const { topology: expanded, complaints: misfits, ofLinks } = input === copy ? drawn : expand(input)
   if (misfits.length === 0) refuse(chargeFlows(input.events ?? [], expanded.events ?? [], file.budget))
-  const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
+  const { nodes, code, complaints: ofNodes } = placeModules(features, input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
   const shareProcesses = mode === 'netns' && (input.shareProcesses || options.shareProcesses)
   const topology = {
@@ -108,14 +114,14 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     complain(['view', 'plumbing'], `there is no node "${plumbed}"`)
   const placed = {
     ...topology,
-    nodes: placeServices(input, topology, directory, complain).map(node => ({
+    nodes: placeServices(features, input, topology, directory, complain).map(node => ({
       ...node,
       ...hostField(node.name, input.nodes[node.name], directory, complain),
     })),
   }
   refuse(complaints)
   // Node files can be built and checked only for a consistent lab.
-  refuse(checkNodes(placed))
+  refuse(checkNodes(features, placed))
   if (input.modules === undefined) refuse(queueComplaints(input))
   const advice: Complaint[] = [
     ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
@@ -125,7 +131,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...droppedByEvents(input, placed),
   ]
   for (const { path, message } of advice) options.warn?.(problemText(name, file.problem(path, message)))
-  const settings = ignoredSettings(placed, {
+  const settings = ignoredSettings(features, placed, {
     file,
     input,
     asWritten,
@@ -138,8 +144,8 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
  * Reads and validates a lab file, and returns the lab's topology.
  * @throws {@link StackError} if the file cannot be read, and the errors of {@link parseLab}
  */
-export function readLab(path: string, options: LabFileOptions = {}): Topology {
-  return parseLab(path, readTextFile(path), { directory: dirname(path), ...options })
+export function readLab(features: Features, path: string, options: LabFileOptions = {}): Topology {
+  return parseLab(features, path, readTextFile(path), { directory: dirname(path), ...options })
 }
 
 /** The text of a lab file, and its name in error messages. */
@@ -150,25 +156,29 @@ export interface LabSource {
 
 /** Reads a lab's file again, for checks that report their complaints at a place in it. */
 export function readInput(
+  features: Features,
   source: string | LabSource,
   variables: Variables | undefined,
 ): ReturnType<typeof inputOf> {
   const { name, text } = typeof source === 'string' ? { name: source, text: readTextFile(source) } : source
-  return inputOf(readWithVariables(name, text, variables).file)
+  return inputOf(features, readWithVariables(features, name, text, variables).file)
 }
 
 /**
  * Checks a file's shape, applies its defaults and spells out its ranges. `refuse` reports complaints at their place in
  * the file.
  */
-function inputOf(file: ConfigFile): {
+function inputOf(
+  features: Features,
+  file: ConfigFile,
+): {
   input: LabInput
   refuse(complaints: readonly Complaint[]): void
   asWritten(complaint: Complaint): Complaint
 } {
-  const checked = file.check(labSchema(), servicesInLab())
+  const checked = file.check(labSchema(features), servicesInLab(features))
   file.refuse(chargeNodesAndLinks(checked, file.budget))
-  const whole = applyDefaults(checked, file.value as LabInput)
+  const whole = applyDefaults(features, checked, file.value as LabInput)
   const ofRanges: Complaint[] = []
   const { input, asWritten: inRange } = spellOutRanges(
     whole.input,

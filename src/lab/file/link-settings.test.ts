@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseLab } from './lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 
 describe('lab/lab-file: settings below a short link', () => {
   it('each of them is told how it is written', () => {

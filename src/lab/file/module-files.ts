@@ -3,6 +3,7 @@
 import { isAbsolute } from 'node:path'
 import { pushSpecOf } from '../../node/config/module-entry.ts'
 import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
+import type { Features } from '../../node/features.ts'
 import { checkModules } from '../../node/modules/check-modules.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
 import type { DriverUse } from '../../node/modules/own-driver.ts'
@@ -30,7 +31,7 @@ const pushedInNode = ({ modules, autopush = {} }: LabNode): LabModule[] => [
 ]
 
 /** @returns the files that the lab file names and that this machine loads, without those that they import */
-export function moduleFilesOf(topology: Topology): string[] {
+export function moduleFilesOf(features: Features, topology: Topology): string[] {
   const nodes = nodesHere(topology)
   const pushed = [
     ...topology.links.flatMap(link =>
@@ -40,7 +41,7 @@ export function moduleFilesOf(topology: Topology): string[] {
   ]
   const names = [
     ...(topology.code?.load ?? []),
-    ...nodes.flatMap(node => [...(node.load ?? []), ...serviceFiles(node)]),
+    ...nodes.flatMap(node => [...(node.load ?? []), ...serviceFiles(features, node)]),
     ...nodes.flatMap(node => Object.values(driversAt(topology, node.name)).map(({ module }) => module)),
     ...pushed.map(push => pushSpecOf(push).module),
   ]
@@ -53,13 +54,17 @@ export function moduleFilesOf(topology: Topology): string[] {
  * @throws StackError `ERR_BAD_CONFIG` with the line for the first file that fails to load; `ERR_NOT_FOUND` for a module
  * that is in no file
  */
-export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
+export async function checkModuleFiles(
+  features: Features,
+  topology: Topology,
+  nodes: readonly LabNode[],
+): Promise<void> {
   for (const link of topology.links) {
     for (const { node } of link.ends) {
       const pushed = pushedAtEnd(link, node).map(pushSpecOf)
       const code = topology.code ?? topology.nodes.find(({ kind }) => kind !== 'linux')
       if (pushed.length > 0)
-        await checkModules(code?.load ?? [], { [`node ${node}`]: pushed }, '/', code?.signing)
+        await checkModules(features, code?.load ?? [], { [`node ${node}`]: pushed }, '/', code?.signing)
     }
   }
   for (const node of nodes) {
@@ -67,6 +72,7 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
     // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux')
       await checkModules(
+        features,
         node.load ?? [],
         { [`node ${node.name}`]: pushed },
         '/',
@@ -75,12 +81,12 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
         driversAt(topology, node.name),
       )
     // To load the program of `app` would run it.
-    const imported = serviceFiles({ ...node, services: { ...node.services, app: false } })
-    for (const file of serviceFiles(node).filter(isAbsolute))
+    const imported = serviceFiles(features, { ...node, services: { ...node.services, app: false } })
+    for (const file of serviceFiles(features, node).filter(isAbsolute))
       await (imported.includes(file) ? importFile : prepareFile)(
         file,
         '/',
-        await trialCode(node.signing, '/'),
+        await trialCode(features, node.signing, '/'),
       )
   }
 }

@@ -5,7 +5,8 @@ import { signatures } from '../../node/base/code-source.ts'
 import { autopushSpecOf } from '../../node/config/module-entry.ts'
 import { portDriverMistake } from '../../node/config/network.ts'
 import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
-import { fromPlugins } from '../../node/given-plugins.ts'
+import type { Features } from '../../node/features.ts'
+import { perFeatures } from '../../node/features.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
 import { findModuleFile, isModulePath } from '../../node/modules/module-path.ts'
@@ -21,9 +22,9 @@ import { ETHER } from './link-modules.ts'
 import { replaceOptions } from './service-places.ts'
 import { tunnelFileOf } from './tunnels.ts'
 
-const builtin = fromPlugins(() => {
+const builtin = perFeatures(features => {
   const registry = new Registry()
-  registerBuiltinModules(registry)
+  registerBuiltinModules(features, registry)
   return registry
 })
 
@@ -52,6 +53,7 @@ function attemptInto(complaints: Complaint[]) {
  * @param directory - base for relative paths
  */
 export function placeLinkModules(
+  features: Features,
   input: LabInput,
   directory: string,
 ): { readonly links: LabInput['links']; readonly complaints: readonly Complaint[] } {
@@ -67,7 +69,7 @@ export function placeLinkModules(
       const { driver } = owner
       const find = (): DriverEntry => placedDriver(driver!, directory, loads)
       const modules = owner.modules?.map((push, at) =>
-        attempt(['links', i, ...path, 'modules', at], () => placed(push, directory, loads), push),
+        attempt(['links', i, ...path, 'modules', at], () => placed(features, push, directory, loads), push),
       )
       return {
         ...owner,
@@ -87,7 +89,12 @@ export function placeLinkModules(
  * @param topology - the lab, without the file's settings for all nodes
  * @param directory - base for relative paths
  */
-export function placeModules(input: LabInput, topology: Topology, directory: string): PlacedModules {
+export function placeModules(
+  features: Features,
+  input: LabInput,
+  topology: Topology,
+  directory: string,
+): PlacedModules {
   const complaints: Complaint[] = []
   const attempt = attemptInto(complaints)
   const signed = Array.isArray(input.modules) ? undefined : input.modules
@@ -99,7 +106,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     ),
   )
   const trusted = (signed?.trusted ?? []).map((key, i) =>
-    attempt(['modules', 'trusted', i], () => signatures().readKeyWord(key, directory), key),
+    attempt(['modules', 'trusted', i], () => signatures(features).readKeyWord(key, directory), key),
   )
   const signingOf = ({ name }: Pick<LabNode, 'name'>): Pick<LabNode, 'signing'> => {
     if (signed === undefined) return {}
@@ -107,7 +114,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     return { signing: { trusted, allowOlder: signed.allowOlder, versions } }
   }
   const place = (path: Complaint['path'], pushes: readonly LabModule[]): LabModule[] =>
-    pushes.map(push => attempt(path, () => placed(push, directory, load.length > 0), push))
+    pushes.map(push => attempt(path, () => placed(features, push, directory, load.length > 0), push))
   const placeAll = (path: Complaint['path'], drivers: NonNullable<LabNode['autopush']>) =>
     Object.fromEntries(
       Object.entries(drivers).map(([driver, pushes]) => {
@@ -138,7 +145,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     return {
       ...rest,
       ...withAutopush(topology, modules, ofAll, placeAll([...path, 'autopush'], autopush)),
-      services: replaceOptions(node, 'module', (file, at) =>
+      services: replaceOptions(features, node, 'module', (file, at) =>
         attempt(at, () => fileOf(file, directory), file),
       ),
       ...code,
@@ -192,13 +199,13 @@ function placedDriver(entry: DriverEntry, directory: string, loads: boolean): Dr
 }
 
 /** @param loads - whether the node loads files that could define a module of any name */
-function placed(push: LabModule, directory: string, loads: boolean): LabModule {
+function placed(features: Features, push: LabModule, directory: string, loads: boolean): LabModule {
   const { module: name, options = null, ...beside } = autopushSpecOf(push)
-  if (name === ETHER || builtin().has(name)) return push
+  if (name === ETHER || builtin(features).has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
   if (file !== null) return typeof push === 'string' ? file : { [file]: options, ...beside }
   if (loads || LAZY_MODULES.includes(name)) return push
   throw new StackError('ERR_NOT_FOUND', `no module named "${name}"`, {
-    hint: didYouMean(name, builtin().names()),
+    hint: didYouMean(name, builtin(features).names()),
   })
 }

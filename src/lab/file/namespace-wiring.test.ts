@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { type LabMode, nodeOf } from '../topology/topology.ts'
 import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
-import { parseLab } from './lab-file.ts'
 import { namespaceConfigOf } from './namespace-wiring.ts'
 
 const TEXT = `version: 1
@@ -24,8 +25,11 @@ describe('lab/ethernet', () => {
       const node = nodeOf(topology, 'a')
       const { links = [] } =
         mode === 'netns'
-          ? namespaceConfigOf(topology, node, { sockets: { control: false, ipc: '' }, fabric: '/fabric' })
-          : inprocConfigOf(topology, node, wiresOf(topology), null)
+          ? namespaceConfigOf(FEATURES, topology, node, {
+              sockets: { control: false, ipc: '' },
+              fabric: '/fabric',
+            })
+          : inprocConfigOf(FEATURES, topology, node, wiresOf(topology), null)
       const own = ['null', { impair: { delay: '1ms' } }]
       const below = [
         'ether',

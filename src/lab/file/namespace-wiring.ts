@@ -4,6 +4,7 @@
  */
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { Features } from '../../node/features.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { asHostRoute, cidrAddress } from '../topology/addressing.ts'
 import { hasCable } from '../topology/stacked-links.ts'
@@ -83,7 +84,12 @@ function uplinkConfigOf(node: LabNode, { fabric }: NamespaceSetting): object {
 }
 
 /** A node's file as if it had no links: its `modules` are then on `self`, where they see the traffic of its programs. */
-export function unlinkedConfigOf(topology: Topology, node: LabNode, sockets: NodeSockets): NodeConfigInput {
+export function unlinkedConfigOf(
+  features: Features,
+  topology: Topology,
+  node: LabNode,
+  sockets: NodeSockets,
+): NodeConfigInput {
   const common = { version: 1, name: node.name, seed: nodeSeed(topology, node), control: sockets.control }
   if (node.kind === 'switch') return { ...common, kind: 'switch', links: [] } as NodeConfigInput
   const self = {
@@ -106,16 +112,17 @@ export function unlinkedConfigOf(topology: Topology, node: LabNode, sockets: Nod
     links: [self, ...tunnelLinks(node)],
     services: { ...node.services },
     ...arenaKey(topology, node.name),
-    ...inheritedConfig(topology, node),
+    ...inheritedConfig(features, topology, node),
   } as NodeConfigInput
 }
 
 export function namespaceConfigOf(
+  features: Features,
   topology: Topology,
   node: LabNode,
   setting: NamespaceSetting,
 ): NodeConfigInput {
-  const unlinked = unlinkedConfigOf(topology, node, setting.sockets)
+  const unlinked = unlinkedConfigOf(features, topology, node, setting.sockets)
   const links = linksOf(topology, node.name).map(link => linkConfigOf(topology, node, link, setting))
   if (node.kind === 'switch') return { ...unlinked, links } as NodeConfigInput
   const [self, ...tunnels] = unlinked.links!

@@ -6,6 +6,7 @@ import { checkAcceptedConfig } from '../../node/config/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../../node/config/schema.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
+import type { Features } from '../../node/features.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import type { Complaint } from '../topology/complaints.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
@@ -29,10 +30,12 @@ const SETTING = { sockets: SOCKETS, fabric: '/fabric' }
 const LOOPBACK_ROUTES = 2
 
 /** @returns complaints about every node that has its own stack, which in a single-process lab is every node */
-export function checkNodes(topology: Topology): Complaint[] {
+export function checkNodes(features: Features, topology: Topology): Complaint[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
-    return stacks.flatMap(node => checkNode(node, () => checkedInNamespace(topology, node)))
+    return stacks.flatMap(node =>
+      checkNode(features, node, () => checkedInNamespace(features, topology, node)),
+    )
   }
   const wires = wiresOf(topology)
   if (wires.length > LAB_WIRES_MAX) {
@@ -45,20 +48,24 @@ export function checkNodes(topology: Topology): Complaint[] {
     const tooMany = checkWires(topology, node)
     if (tooMany !== null) return [tooMany]
     // The wires of a segment differ only in their names. The node's own addresses are among the lab's destinations.
-    const isShort = mayDeferWires(topology, node) && 2 * plainRoutesMax(topology) < ROUTES_MAX
-    return checkNode(node, () => checkedRoutes(inprocConfigOf(topology, node, wires, SOCKETS, isShort)))
+    const isShort = mayDeferWires(topology, node) && 2 * plainRoutesMax(features, topology) < ROUTES_MAX
+    return checkNode(features, node, () =>
+      checkedRoutes(features, inprocConfigOf(features, topology, node, wires, SOCKETS, isShort)),
+    )
   })
 }
 
 /** Yields the configuration of each stack, without what plug-ins add only when the lab comes up. */
-export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
+export function* trialConfigs(features: Features, topology: Topology): Generator<NodeConfig> {
   const wires = topology.mode === 'netns' ? null : wiresOf(topology)
   for (const node of topology.nodes.filter(({ kind }) => kind !== 'linux' || wires !== null)) {
     const input = wires
-      ? inprocConfigOf(topology, node, wires, null)
-      : namespaceConfigOf(topology, node, SETTING)
-    const config = forTrial(checkAcceptedConfig(input))
-    const leftOut = declaredServices().filter(([, info]) => topology.mode === 'sim' && info.needsRealTime)
+      ? inprocConfigOf(features, topology, node, wires, null)
+      : namespaceConfigOf(features, topology, node, SETTING)
+    const config = forTrial(features, checkAcceptedConfig(features, input))
+    const leftOut = declaredServices(features).filter(
+      ([, info]) => topology.mode === 'sim' && info.needsRealTime,
+    )
     yield {
       ...config,
       services: { ...config.services, ...Object.fromEntries(leftOut.map(([name]) => [name, null])) },
@@ -87,22 +94,25 @@ function checkRouteCount({ links = [], routes = [] }: NodeConfigInput, advice: s
     throw new NodeLimit(`needs ${count} routes, but a stack holds at most ${ROUTES_MAX}: ${advice}`)
 }
 
-function checkedInNamespace(topology: Topology, node: LabNode): NodeConfig {
+function checkedInNamespace(features: Features, topology: Topology, node: LabNode): NodeConfig {
   if (topology.aggregateWithin !== undefined && node.kind === 'stack')
-    checkRouteCount(namespaceConfigOf(topology, node, SETTING), 'give it "kind: linux", or use fewer links')
+    checkRouteCount(
+      namespaceConfigOf(features, topology, node, SETTING),
+      'give it "kind: linux", or use fewer links',
+    )
   // The lab has made the links, routes and names. Checking them for each node would dominate the time for a large lab.
-  return checkAcceptedConfig(unlinkedConfigOf(topology, node, SOCKETS))
+  return checkAcceptedConfig(features, unlinkedConfigOf(features, topology, node, SOCKETS))
 }
 
-function checkedRoutes(input: NodeConfigInput): NodeConfig {
+function checkedRoutes(features: Features, input: NodeConfigInput): NodeConfig {
   checkRouteCount(input, 'use mode netns, or fewer links')
   // The lab has made the routes, so the user can mend nothing in them. They are checked when the node starts.
-  return checkAcceptedConfig({ ...input, routes: [] })
+  return checkAcceptedConfig(features, { ...input, routes: [] })
 }
 
 class NodeLimit extends Error {}
 
-function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
+function checkNode(features: Features, node: LabNode, check: () => NodeConfig): Complaint[] {
   const path = ['nodes', node.name]
   try {
     check()
@@ -114,7 +124,7 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
       const keys = where.split(/\.|(?=\[)/).map(key => (key.startsWith('[') ? Number(key.slice(1, -1)) : key))
       if (keys[0] === 'services' || Object.hasOwn(node.passedOn ?? {}, keys[0]!))
         return { path: [...path, ...keys], message }
-      if (isLabWide(String(keys[0]))) return { path: keys, message }
+      if (isLabWide(features, String(keys[0]))) return { path: keys, message }
       const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
       const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
       return {

@@ -1,6 +1,7 @@
 /** The parts of a lab node's file that are the same in every mode. */
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { Features } from '../../node/features.ts'
 import { seedOf } from '../../stack/base/prng.ts'
 import type { NodeKeys } from '../plugin.ts'
 import { type LabNode, type Topology, TUNNEL_LINK } from '../topology/topology.ts'
@@ -21,10 +22,10 @@ export interface NodeSockets {
 }
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of plug-ins. */
-export function inheritedConfig(topology: Topology, node: LabNode): NodeKeys {
+export function inheritedConfig(features: Features, topology: Topology, node: LabNode): NodeKeys {
   const { autopush, dns, filter } = node
   const tcp = tcpKeyOf(topology, node)
-  const ofPlugins = pluginKeysOf(node)
+  const ofPlugins = pluginKeysOf(features, node)
   return {
     ...ofPlugins,
     from: labPrefixes(topology),

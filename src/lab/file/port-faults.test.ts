@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { parseLab } from '../../entry/lab.ts'
 import { CLEAR_WAY } from '../../node/process/port-faults.ts'
 import type { FaultState } from './events/differences.ts'
-import { parseLab } from './lab-file.ts'
 import { portFaultsOf } from './port-faults.ts'
 
 const labOf = (nodes: string, links = '') =>

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { describeImpairOptions, parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { IMPAIR_PRESETS } from '../../stack/module/impair/impair-presets.ts'
 import type { LabLink, Topology } from '../topology/topology.ts'
 import { readEvent } from './events/events.ts'
 import { plainEvents } from './events/plain-events.ts'
 import { impairOf, withImpairment } from './impairments.ts'
-import { parseLab } from './lab-file.ts'
 
 const labWith = (link: string): Topology =>
   parseLab('x', `version: 1\nname: x\nnodes: { a: {}, b: {} }\nlinks: [{ endpoints: [b, a], ${link} }]`)
@@ -26,7 +27,11 @@ describe('presets', () => {
   it('replace the delay and the rate that an event would keep', () => {
     const lab = labWith('impair: { delay: 1ms, rate: 1gbit, loss: 1% }')
     const state = { links: lab.links, cuts: [], partition: null, nodes: {} }
-    const [event] = plainEvents(readEvent('at 1s', 'impair b--a slow-4g keep=yes', lab), lab, () => state)
+    const [event] = plainEvents(
+      readEvent(FEATURES, 'at 1s', 'impair b--a slow-4g keep=yes', lab),
+      lab,
+      () => state,
+    )
     expect(directions(withImpairment(lab.links[0]!, event!.options))).toEqual([
       { ...UP, loss: '1%' },
       { ...DOWN, loss: '1%' },
@@ -51,6 +56,8 @@ describe('presets', () => {
   it('are listed for an unknown name', () => {
     const listed = /"5g" is no preset; .* slow-4g, 2g, /
     expect(() => labWith('impair: { preset: 5g }')).toThrow(listed)
-    expect(() => readEvent('at 1s', 'impair b--a 5g keep=yes', labWith('mtu: 1500'))).toThrow(listed)
+    expect(() => readEvent(FEATURES, 'at 1s', 'impair b--a 5g keep=yes', labWith('mtu: 1500'))).toThrow(
+      listed,
+    )
   })
 })

@@ -1,6 +1,7 @@
 /** Checks the users' queues that a lab file's links and events name. */
 import { impairEntries } from '../../node/config/impair-entries.ts'
 import { eventPlaces } from '../../node/config/impair-words.ts'
+import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { checkQueues, type OwnQueues } from '../../stack/module/impair/disciplines.ts'
@@ -19,9 +20,9 @@ export function namesOwnQueue({ links, nodes, events = [] }: Topology): boolean 
 }
 
 /** Loads the queues in the files under `modules`. */
-export async function queuesOfLab({ code, nodes }: Topology): Promise<OwnQueues> {
+export async function queuesOfLab(features: Features, { code, nodes }: Topology): Promise<OwnQueues> {
   const { load = [], signing } = code ?? nodes.find(node => node.load !== undefined) ?? {}
-  const gate = await trialCode(signing, '/')
+  const gate = await trialCode(features, signing, '/')
   const queues = []
   for (const file of load) queues.push(...(await loadModuleFile(file, '/', gate)).queues)
   return new Map(queues.map(queue => [queue.name, queue]))

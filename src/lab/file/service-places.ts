@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path'
 import { declaredServices } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
 import { DEFAULT_CALLERS } from '../../stack/socket/caller-gate.ts'
@@ -15,8 +16,8 @@ type Services = LabNode['services']
 type Replace<Result = string> = (text: string, path: LabKeyPath) => Result
 
 /** Whether any of these services has `flag` set in its declaration. */
-export const anyService = (services: Services, flag: keyof ServiceInfo): boolean =>
-  declaredServices().some(([name, info]) => info[flag] === true && Boolean(services[name]))
+export const anyService = (features: Features, services: Services, flag: keyof ServiceInfo): boolean =>
+  declaredServices(features).some(([name, info]) => info[flag] === true && Boolean(services[name]))
 
 /**
  * Copies a value, replacing each string whose key path matches `pattern`. Values of the wrong shape are reported later.
@@ -45,12 +46,13 @@ function replaceAt(
 
 /** A node's services, with `replace` applied to every option that `inLab` declares as `meaning`. */
 export function replaceOptions(
+  features: Features,
   { name, services }: LabNode,
   meaning: LabMeaning,
   replace: Replace<unknown>,
 ): Services {
   let replaced: unknown = services
-  for (const [service, { inLab = {} }] of declaredServices())
+  for (const [service, { inLab = {} }] of declaredServices(features))
     for (const [pattern, declared] of Object.entries(inLab))
       if (declared === meaning && Object.hasOwn(services, service))
         replaced = replaceAt(
@@ -63,9 +65,9 @@ export function replaceOptions(
 }
 
 /** The user's module files that a node's services refer to. */
-export function serviceFiles(node: LabNode): string[] {
+export function serviceFiles(features: Features, node: LabNode): string[] {
   const files: string[] = []
-  replaceOptions(node, 'module', file => {
+  replaceOptions(features, node, 'module', file => {
     files.push(file)
     return file
   })
@@ -77,6 +79,7 @@ export function serviceFiles(node: LabNode): string[] {
  * since node files are written to another folder than the lab file.
  */
 export function placeServices(
+  features: Features,
   input: CopyInput,
   topology: Topology,
   base: string,
@@ -102,13 +105,15 @@ export function placeServices(
   const folderOf = ({ name }: LabNode): string => (input.isCopy ? `${name}.${input.name}` : name)
   const placed = nodes.map((given): LabNode => {
     const node = { ...given }
-    node.services = replaceOptions(node, 'node', addressOf)
-    node.services = replaceOptions(node, 'callers', allAddressesOf)
-    node.services = replaceOptions(node, 'path', path => resolve(base, path))
+    node.services = replaceOptions(features, node, 'node', addressOf)
+    node.services = replaceOptions(features, node, 'callers', allAddressesOf)
+    node.services = replaceOptions(features, node, 'path', path => resolve(base, path))
     // In virtual time every node has a disk of its own.
     if (mode !== 'sim')
-      node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, folderOf(node)))
+      node.services = replaceOptions(features, node, 'own-folder', path =>
+        resolve(base, path, folderOf(node)),
+      )
     return node
   })
-  return placePlugins(placed, { input, mode, directory: base, complain, addressOf, folderOf })
+  return placePlugins(placed, { features, input, mode, directory: base, complain, addressOf, folderOf })
 }

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
 import type { InetNetwork } from '../../node/network/inet-network.ts'
 import { formatAddress, parseAddress } from '../../stack/base/address/address.ts'
 import { sourceFor } from '../../stack/inet/ip/control.ts'
-import { InprocLab } from '../inproc/inproc-lab.ts'
 import { cidrAddress } from '../topology/addressing.ts'
-import { parseLab } from './lab-file.ts'
 
 const text = (a: string): string => `version: 1
 name: sources

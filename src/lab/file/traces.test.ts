@@ -3,11 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { checkNodeConfig, readNodeConfig } from '../../node/config/config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
+import { checkNodeConfig, readNodeConfig } from '../../entry/node.ts'
 import { titled } from '../../stack/host/testing/requirements.ts'
 import { packTrace } from '../../stack/module/impair/impair-options.ts'
 import { eventText, readEvent } from './events/events.ts'
-import { parseLab } from './lab-file.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-traces-'))
 afterAll(() => rmSync(directory, { recursive: true }))
@@ -61,7 +62,7 @@ it("reads a trace for a node's own file, and not for a configuration or an event
   expect(JSON.stringify(readNodeConfig(join(directory, 'n.yaml')))).toContain(packTrace([1]))
   expect(() => checkNodeConfig(node(trace))).toThrow('a trace is read only for')
   for (const keep of ['', 'keep=yes'])
-    expect(() => readEvent('at 0s', `impair a--b trace=${trace} ${keep}`, labWith(''))).toThrow(
+    expect(() => readEvent(FEATURES, 'at 0s', `impair a--b trace=${trace} ${keep}`, labWith(''))).toThrow(
       'a trace is read only for',
     )
 })

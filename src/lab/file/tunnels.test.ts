@@ -5,8 +5,8 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { confText, peerSection } from '../../../test/support/driver/wireguard.ts'
 import { freePort } from '../../../test/support/free-port.ts'
 import { HANG_MS } from '../../../test/support/until.ts'
-import { InprocLab } from '../inproc/inproc-lab.ts'
-import { parseLab } from './lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
 import { namespaceConfigOf } from './namespace-wiring.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-lab-wg-'))
@@ -30,7 +30,7 @@ it('two nodes without a link reach each other through their tunnel', async () =>
 it.each(['', 'ethernet: true'])('a node in a namespace gets the link, too: %j', more => {
   write('c.conf', confText(1))
   const topology = labOf('c: {wireguard: c.conf}', 'netns', more)
-  const { links } = namespaceConfigOf(topology, topology.nodes[0]!, {
+  const { links } = namespaceConfigOf(FEATURES, topology, topology.nodes[0]!, {
     sockets: { control: false, ipc: '' },
     fabric: '/fabric',
   })

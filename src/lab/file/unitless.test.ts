@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseLab } from './lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 
 const FILE = `version: 1
 name: x

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: lab files write their variables so
 import { expect, it } from 'vitest'
+import { parseLab } from '../../entry/lab.ts'
 import type { Topology } from '../topology/topology.ts'
-import { parseLab } from './lab-file.ts'
 
 const lab = (text: string, variables?: Record<string, string>, warn?: (text: string) => void): Topology =>
   parseLab('f', `version: 1\nname: x\n${text}`, { variables, ...(warn && { warn }) })

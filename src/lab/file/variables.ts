@@ -7,6 +7,7 @@ import { type ExpansionBudget, overBudget } from '../../node/config/budget.ts'
 import { refuseNodeFile } from '../../node/config/file-kind.ts'
 import { ConfigFile } from '../../node/config/yaml-reader.ts'
 import type { YamlFault } from '../../node/config/yaml-syntax.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { labSchema } from './plugin-settings.ts'
@@ -142,12 +143,17 @@ function retype(scalar: Scalar, text: string, { schema, options }: Document): vo
  * @param given - values in place of the defaults
  * @throws ConfigError if the text is not YAML, or is a node file; StackError if a given value would have no effect
  */
-export function readWithVariables(name: string, text: string, given: Variables = {}): FileWithVariables {
+export function readWithVariables(
+  features: Features,
+  name: string,
+  text: string,
+  given: Variables = {},
+): FileWithVariables {
   const replacer = new Replacer(given)
   const file = text.includes('variables')
     ? new ConfigFile(name, hideBraces(text), (document, budget) => replacer.edit(document, budget))
     : new ConfigFile(name, text)
-  refuseNodeFile(file, labSchema())
+  refuseNodeFile(features, file, labSchema(features))
   const { values, changed, unused } = replacer
   const unknown = Object.keys(given).find(key => !values.has(key))
   if (unknown !== undefined)

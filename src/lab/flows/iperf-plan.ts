@@ -11,7 +11,7 @@ import { datagramSum, endSum } from '../../node/services/iperf/report.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import { parseRate } from '../../stack/base/text/units.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
-import { rulesOf } from '../file/events/actions.ts'
+import { OWN_ACTIONS } from '../file/events/actions.ts'
 import type { LabFlow } from '../player/flow-names.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { FlowLimit } from './reports.ts'
@@ -67,7 +67,7 @@ const WRITES_PER_SECOND = 50
 /** The last datagrams of a test, for this many seconds, may arrive after the message that ends it. */
 const OVERTAKEN_SECONDS = 0.1
 
-export function iperfParameters({ options, forMs = rulesOf('iperf').lastsMs! }: LabEvent): TestParameters {
+export function iperfParameters({ options, forMs = OWN_ACTIONS.iperf.lastsMs! }: LabEvent): TestParameters {
   const bitsPerSecond = Math.round(parseRate(options['rate'] ?? '0bit'))
   const writeBytes = Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND) || TCP_BLOCK_BYTES
   const isUdp = options['udp'] === 'yes'

@@ -1,5 +1,6 @@
 /** The events `iperf` and `flows` of one run, and their reports. They are the same in virtual and in real time. */
 
+import type { Features } from '../../node/features.ts'
 import type { NoteDeviation } from '../../node/flows/channel-client.ts'
 import { FLOW_BYTES_MIN, LONG_FLOW_BYTES } from '../../node/flows/orders.ts'
 import { meanBytes, planOf } from '../file/events/workload-plan.ts'
@@ -36,6 +37,7 @@ export interface RunReports extends ReportsOfFlows {
 }
 
 export interface WorkloadStage extends FlowStage {
+  readonly features: Features
   readonly topology: Topology
   readonly flowNames: FlowNames
   /** The period of the links' results, on the lab's clock. */
@@ -79,7 +81,7 @@ function sizesOf({ sizes, options }: LabEvent): Pick<WorkloadReport, 'sizes'> {
 
 export class PlayedWorkloads {
   private readonly stage: WorkloadStage
-  private readonly ports = new SinkPorts()
+  private readonly ports: SinkPorts
   private readonly tests: Promise<IperfReport>[] = []
   private readonly workloads: Promise<WorkloadReport>[] = []
   private readonly spans: MeasuredSpan[] = []
@@ -88,6 +90,7 @@ export class PlayedWorkloads {
   private readonly ahead = new Map<LabEvent, () => Promise<WorkloadFigures>>()
 
   constructor(stage: WorkloadStage) {
+    this.ports = new SinkPorts(stage.features)
     this.stage = stage
     this.links = new LinkReader(stage, () => stage.readLinks())
   }

@@ -1,5 +1,6 @@
 /** The ports on which the sinks of a run listen. */
 
+import type { Features } from '../../node/features.ts'
 import { IPERF_PORT } from '../../node/services/iperf/declaration.ts'
 import { labCertifier } from '../plugin.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
@@ -31,16 +32,21 @@ export const declaredPort = ({ targets, options }: LabEvent, topology: Topology)
 
 /** A server takes one test at a time. So an event `iperf` that finds the file's server missing or busy gets a port of its own. */
 export class SinkPorts {
+  private readonly features: Features
   /** The nodes whose declared server has a test. */
   private readonly busy = new Set<string>()
   private chosen = 0
+
+  constructor(features: Features) {
+    this.features = features
+  }
 
   /** @throws Error if a receiver's `trust` allows no sink */
   take(event: LabEvent, { receivers, port, settings }: WorkloadPlan, topology: Topology): SinkPort {
     for (const name of receivers) {
       const node = nodeOf(topology, name)
       // A sink admits anyone. Where callers need a certificate, only the lab file may allow that.
-      if (labCertifier()?.certifies(node) && node.kind === 'stack' && !node.services['iperf'])
+      if (labCertifier(this.features)?.certifies(node) && node.kind === 'stack' && !node.services['iperf'])
         throw new Error(`${name} has trust, so it needs the service iperf, allowed for anyone`)
     }
     const isFree = event.action === 'iperf' && !this.busy.has(receivers[0]!)

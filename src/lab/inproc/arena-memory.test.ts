@@ -1,13 +1,13 @@
 // @module-tag long
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
-import { InprocLab } from './inproc-lab.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 
 const MIB = 1024 * 1024
 
 it('nodes whose arenas come from one batch exchange packets, and free all their blocks', async () => {
-  const inner = new ThisProcess()
+  const inner = new ThisProcess(FEATURES)
   const place: InprocPlace = {
     start: config => inner.start({ ...config, arena: { ...config.arena, size: MIB } }, () => {}),
     stop: name => inner.stop(name),

@@ -1,16 +1,16 @@
 // @module-tag long
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { startSimulation } from '../../../test/support/sim/simulation.ts'
 import { HANG_MS } from '../../../test/support/until.ts'
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { replaceRoutes } from '../../node/links/route-changes.ts'
-import { Node } from '../../node/node.ts'
 import { findStream } from '../../node/plumbing/plumbing.ts'
 import { dgramOn } from '../../stack/socket/dgram/dgram.ts'
 import { inprocConfigOf, wiresOf } from '../file/inproc-wiring.ts'
-import { parseLab } from '../file/lab-file.ts'
-import { Simulation, type SimulationReport, simulateLab } from '../sim/lab.ts'
+import { type SimulationReport, simulateLab } from '../sim/lab.ts'
 import { nodeOf, type Topology } from '../topology/topology.ts'
-import { InprocLab } from './inproc-lab.ts'
 import { LabWatch } from './lab-watch.ts'
 
 function segment(size: number, impair: string, events: string[], mode: 'sim' | 'inproc' = 'sim'): Topology {
@@ -25,7 +25,7 @@ events:${events.map(event => `\n  - ${event}`).join('') || ' []'}`
 
 /** @param opensAll - opens every wire before the first packet, as `status` does */
 async function run(topology: Topology, opensAll: boolean): Promise<SimulationReport> {
-  const simulation = await Simulation.start(topology, { say: () => {} })
+  const simulation = await startSimulation(topology, { say: () => {} })
   if (opensAll) for (const node of simulation.world.nodes) expect(node.links.size).toBeGreaterThan(1)
   await simulation.runToEnd()
   return simulation.end()
@@ -42,7 +42,7 @@ describe('lab/deferred wires', () => {
     const others = ['at 500ms: impair lan delay=2ms', `at 1s: flows n3..${size} n2 size=5kB`]
     const topology = segment(size, '{rate: 10mbit}', [...pings, ...others], mode)
     if (mode === 'sim') {
-      const { traffic } = await simulateLab(topology)
+      const { traffic } = await simulateLab(FEATURES, topology)
       expect(traffic).toMatchObject(pings.map(() => ({ sent: 2, answered: 2 })))
     } else {
       await using lab = await InprocLab.start(topology)
@@ -100,7 +100,9 @@ describe('lab/deferred wires', () => {
 
   it('a wire that opens during a partition is cut, and a dead sender has its packets delivered', async () => {
     const events = ['at 0s: partition n3,n4 n5', 'at 1s: ping n3 n5 every=1s for=1s']
-    const simulation = await Simulation.start(segment(33, '{delay: 20ms}', events), { say: () => {} })
+    const simulation = await startSimulation(segment(33, '{delay: 20ms}', events), {
+      say: () => {},
+    })
     const { world } = simulation
     await simulation.runTo(3_000)
     const heard: string[] = []
@@ -120,7 +122,7 @@ describe('lab/deferred wires', () => {
 
   it('a wire that was never used has its name, for multicast, plumbing and the configuration', async () => {
     const topology = segment(33, '{delay: 1ms}', [])
-    const simulation = await Simulation.start(topology, { say: () => {} })
+    const simulation = await startSimulation(topology, { say: () => {} })
     const { world } = simulation
     const heard: string[] = []
     const listener = dgramOn(world.node('n9')).createSocket('udp6', data => heard.push(String(data)))
@@ -135,7 +137,9 @@ describe('lab/deferred wires', () => {
     expect(heard).toEqual(['all'])
     expect(findStream(world.node('n12').runtime, 'eth0.30').modules).toEqual(['impair'])
     const node = world.node('n20')
-    const whole = checkNodeConfig(inprocConfigOf(topology, nodeOf(topology, 'n20'), wiresOf(topology), null))
+    const whole = checkNodeConfig(
+      inprocConfigOf(FEATURES, topology, nodeOf(topology, 'n20'), wiresOf(topology), null),
+    )
     expect([node.config.links, node.config.routes]).toEqual([whole.links, whole.routes])
     expect(node.status().links.map(({ name }) => name)).toEqual(whole.links.map(({ name }) => name))
     await simulation.end()
@@ -143,7 +147,7 @@ describe('lab/deferred wires', () => {
 
   it('replacing the routes removes those that were never used', async () => {
     const topology = segment(33, '{delay: 1ms}', ['at 1s: ping n5 n6 every=1s for=1s'])
-    const simulation = await Simulation.start(topology, { say: () => {} })
+    const simulation = await startSimulation(topology, { say: () => {} })
     replaceRoutes(simulation.world.node('n5'), [])
     await simulation.runToEnd()
     expect((await simulation.end()).traffic).toMatchObject([{ answered: 0 }])
@@ -164,7 +168,7 @@ events: [at 0s: ping n7 wall every=1s for=1s]`
       for (const one of entries)
         if (one.type === 'counts' && one.packets > 0) counted.add(`${one.node} ${one.link}`)
     })
-    const simulation = await Simulation.start(topology, { say: () => {}, watch })
+    const simulation = await startSimulation(topology, { say: () => {}, watch })
     const open = () => ['n7', 'wall'].map(name => simulation.world.node(name).openLinks.size)
     await simulation.runTo(2_000)
     expect([...counted].sort()).toEqual(['n7 eth0.31', 'wall eth0.6'])

@@ -181,11 +181,13 @@ class Member implements DeferredLinks {
     const { topology, wires } = this.lab
     const { name } = this.node
     this.routing ??= {
-      routes: wireRoutes(topology, nodeOf(topology, name), wireFinder(wires, name)).map(route => ({
-        route,
-        prefix: parsePrefix(route.to)!,
-        isAdded: false,
-      })),
+      routes: wireRoutes(this.node.features, topology, nodeOf(topology, name), wireFinder(wires, name)).map(
+        route => ({
+          route,
+          prefix: parsePrefix(route.to)!,
+          isAdded: false,
+        }),
+      ),
       wires: new Map(this.wires.map(wire => [wireLinkName(wire, name), wire])),
     }
     return this.routing

@@ -5,9 +5,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it } from 'vitest'
 import { ETHERNET_LAB } from '../../../test/support/lab/ethernet-lab.ts'
 import { HANG_MS } from '../../../test/support/until.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
 import { connect } from '../../stack/socket/net/net.ts'
-import { parseLab } from '../file/lab-file.ts'
-import { InprocLab } from './inproc-lab.ts'
 
 let lab: InprocLab | null = null
 afterEach(async () => {

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { freePort } from '../../../test/support/free-port.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { ControlClient } from '../../node/control/client.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { resolveLabLink } from '../state/targets.ts'
 import { runInForeground } from './inproc-foreground.ts'
@@ -24,7 +25,11 @@ beforeAll(async () => {
   const text = `version: 1\nname: two\nmode: inproc\n${nodes}\nlinks: [a -- b, b -- a, a -- b]`
   await new Promise<void>((resolve, reject) => {
     const say = (line: string): void => void (line.includes('is up') && resolve())
-    ended = runInForeground(parseLab('two.yaml', text), { say, signal: end.signal, state })
+    ended = runInForeground(FEATURES, parseLab('two.yaml', text), {
+      say,
+      signal: end.signal,
+      state,
+    })
     ended.catch(reject)
   })
 })

@@ -1,6 +1,7 @@
 /** The external interface of a single-process lab: its folder, its control sockets and its shutdown. */
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
+import type { Features } from '../../node/features.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
 import { anyAborted } from '../../stack/base/abort.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -40,12 +41,16 @@ export interface LabSite {
  * @returns whether all memory was freed
  * @throws StackError `ERR_ALREADY` if a lab of that name is up
  */
-export function runInForeground(topology: Topology, options: ForegroundOptions): Promise<boolean> {
+export function runInForeground(
+  features: Features,
+  topology: Topology,
+  options: ForegroundOptions,
+): Promise<boolean> {
   const { say, signal, watch } = options
   return withSite(topology, options, async site => {
     const directory = new LabDirectory(topology.name, options.state)
     const programs = programsOf(directory)
-    const lab = await InprocLab.start(topology, { say, watch, sockets: site.sockets, programs })
+    const lab = await InprocLab.open(features, topology, { say, watch, sockets: site.sockets, programs })
     const opened = new Map<string, NodePorts>()
     lab.onNodeStarted = node => opened.get(node.name)?.started(node)
     try {

@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { HANG_MS, until } from '../../../test/support/until.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab, readLab } from '../../entry/lab.ts'
 import type { EchoResult } from '../../node/network/network.ts'
 import { missing, titled } from '../../stack/host/testing/requirements.ts'
 import { attach } from '../../stack/ipc/index.ts'
 import { inprocConfigOf, wiresOf } from '../file/inproc-wiring.ts'
-import { parseLab, readLab } from '../file/lab-file.ts'
 import { nodeOf } from '../topology/topology.ts'
-import { InprocLab } from './inproc-lab.ts'
 
 const shimReason = missing('shim')
 const PAIR = fileURLToPath(new URL('../../../docs/examples/labs/pair.yaml', import.meta.url))
@@ -33,7 +33,7 @@ describe('lab/inproc-wiring', () => {
     const topology = parseLab('f', SEGMENT, { mode: 'inproc' })
     const wires = wiresOf(topology)
     expect(wires.map(wire => wire.nodes.join('-'))).toEqual(['a-b', 'a-c', 'b-c', 'c-d'])
-    const config = inprocConfigOf(topology, nodeOf(topology, 'c'), wires, null)
+    const config = inprocConfigOf(FEATURES, topology, nodeOf(topology, 'c'), wires, null)
     expect(config.links!.map(link => link.name)).toEqual(['self', 'eth0.0', 'eth0.1', 'eth1'])
     expect(config.routes).toContainEqual({ to: '10.77.1.0/24', link: 'eth0.0' })
   })
@@ -78,7 +78,9 @@ describe('lab/inproc-lab: one process', () => {
 
   it('pair.yaml: every node reaches every other, both families, and no memory is lost', async () => {
     const said: string[] = []
-    const lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }), { say: text => said.push(text) })
+    const lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }), {
+      say: text => said.push(text),
+    })
     try {
       expect(said.join('\n')).toContain('host is a kernel host')
       for (const from of lab.topology.nodes)
@@ -128,7 +130,9 @@ describe('lab/inproc-lab: one process', () => {
       })
       try {
         const text = 'version: 1\nname: x\nnodes: {a: {ipc: true}, b: }\nlinks: [a -- b]\n'
-        await using lab = await InprocLab.start(parseLab('f', text, { mode: 'inproc' }), { sockets })
+        await using lab = await InprocLab.start(parseLab('f', text, { mode: 'inproc' }), {
+          sockets,
+        })
         expect(readdirSync(folder).sort()).toEqual(['a.ipc', 'a.sock', 'b.sock'])
         await using client = await attach(sockets('a').ipc)
         expect(client.node.name).toBe('a')

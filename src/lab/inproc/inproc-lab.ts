@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { checkAcceptedConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
+import type { Features } from '../../node/features.ts'
 import { takeOver } from '../../node/links/take-over.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
 import { resetTcp } from '../../node/network/reset-tcp.ts'
@@ -30,7 +31,7 @@ import { chosenConnections, type NodeTraffic, readTraffic, trafficOfEvent } from
 import { hostsOf } from '../file/hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from '../file/inproc-wiring.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
-import { type InprocCertifier, type LifeListener, labCertifier, labPlugins } from '../plugin.ts'
+import { type InprocCertifier, type LifeListener, labCertifier, labHooks } from '../plugin.ts'
 import { HOST_REPLACED, refuseIgnored } from '../topology/ignored.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
@@ -78,28 +79,12 @@ export interface InprocOptions {
   }
 }
 
-/**
- * A lab whose nodes all run in this process. It needs no privileges or devices. Start one with {@link InprocLab.start}.
- *
- * Each kernel host of the lab is replaced by a Putnext stack with the same addresses, and the host's commands are not
- * run.
- * @example
- * ```js
- * import { InprocLab, parseLab } from 'putnext/lab'
- *
- * const text = '{ version: 1, name: pair, nodes: { n1: {}, n2: {} }, links: [n1 -- n2] }'
- * const lab = await InprocLab.start(parseLab('pair.yaml', text))
- * console.log(lab.topology.nodes.map(({ name, addresses }) => `${name} ${addresses[0]}`).join(', '))
- * await lab.close()
- * ```
- * Output:
- * ```text
- * n1 10.77.1.2/24, n2 10.77.2.2/24
- * ```
- */
+/** Programs get the subclass in `src/entry/inproc-lab.ts`. */
 export class InprocLab {
   /** The lab's nodes, links and events. */
   topology: Topology
+  /** @internal */
+  readonly features: Features
   /** @internal */
   certifier: InprocCertifier | undefined
   /** Called for each node that starts from now on. @internal */
@@ -117,7 +102,7 @@ export class InprocLab {
   /** Resolves when no `for=` is being undone, which may start a node. */
   private undoing: Promise<void> = Promise.resolve()
   private wires: readonly PlannedWire[]
-  private readonly thisProcess = new ThisProcess()
+  private readonly thisProcess: ThisProcess
   private readonly place: InprocPlace
   private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
   private readonly starting = new Set<string>()
@@ -131,8 +116,11 @@ export class InprocLab {
    */
   private hosts: NodeConfig['hosts']
 
-  private constructor(topology: Topology, options: InprocOptions) {
+  /** @internal */
+  constructor(features: Features, topology: Topology, options: InprocOptions) {
+    this.features = features
     this.topology = topology
+    this.thisProcess = new ThisProcess(features)
     this.options = options
     this.watch = options.watch ?? new LabWatch(topology)
     this.place = options.place ?? this.thisProcess
@@ -144,6 +132,7 @@ export class InprocLab {
     this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
     this.deferred = new DeferredWires(topology, this.wires, (wire, node) => this.faults.opened(wire, node))
     this.router = new WireRouter({
+      features,
       topology,
       wires: this.wires,
       nodeOf: name => this.running.get(name)?.node ?? null,
@@ -156,13 +145,13 @@ export class InprocLab {
   /**
    * Starts all nodes. Cleans up on failure.
    * @throws StackError for a setting that cannot act in this mode, or from the node that failed to start
+   * @internal
    */
-  static async start(topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
+  static async open(features: Features, topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
     refuseIgnored(topology, false)
-    const lab = new InprocLab(topology, options)
+    const lab = new this(features, topology, options)
     const say = options.say ?? (() => {})
-    lab.certifier = await labCertifier()?.inProcess(topology, lab.place.virtualMs)
-    Object.assign(lab, lab.certifier?.members)
+    lab.certifier = await labCertifier(features)?.inProcess(features, topology, lab.place.virtualMs)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux') say(`${node.name} is a kernel host: ${HOST_REPLACED}`)
@@ -192,8 +181,14 @@ export class InprocLab {
     this.hosts = hostsOf(topology)
     this.faults.grow(topology, this.wires)
     for (const [name, { node }] of this.running) {
-      const { links, routes, from } = inprocConfigOf(topology, nodeOf(topology, name), this.wires, null)
-      const config = checkAcceptedConfig({ version: 1, name, links, routes, from })
+      const { links, routes, from } = inprocConfigOf(
+        this.features,
+        topology,
+        nodeOf(topology, name),
+        this.wires,
+        null,
+      )
+      const config = checkAcceptedConfig(this.features, { version: 1, name, links, routes, from })
       const source = { registry: node.runtime.registry, directory: '.', load: node.loadModules.bind(node) }
       takeOver(node, { ...config, ...(await nameModules(config, source)), hosts: this.hosts }, [])
     }
@@ -211,13 +206,13 @@ export class InprocLab {
     // A program's place may not report the creation.
     const isOwnPlace = this.place === this.thisProcess || this.place.verdicts !== undefined
     const defers = isFirstLife && isOwnPlace && mayDeferWires(this.topology, node)
-    const file = inprocConfigOf(this.topology, node, this.wires, sockets, defers)
+    const file = inprocConfigOf(this.features, this.topology, node, this.wires, sockets, defers)
     const home = {
       control: sockets?.control,
       folder: (name: string) => this.folderFor(name, sockets?.control),
     }
     Object.assign(file, this.certifier?.keysOf(node, home))
-    for (const plugin of labPlugins())
+    for (const plugin of labHooks(this.features))
       Object.assign(file, plugin.inHome?.(file, home), plugin.supervision?.keysOf(node, home))
     const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
@@ -230,19 +225,19 @@ export class InprocLab {
       const { ControlPort } = await import('../../node/control/control.ts')
       return ControlPort.open(started, { path: sockets.control })
     }
-    if (supervisorOf(file) === undefined) {
+    if (supervisorOf(this.features, file) === undefined) {
       this.deferred?.starting(node.name, defers)
-      const started = await this.startWatched({ ...checkAcceptedConfig(file), hosts }, defers)
+      const started = await this.startWatched({ ...checkAcceptedConfig(this.features, file), hosts }, defers)
       this.running.set(node.name, { node: started, port: await attach(started) })
       return
     }
     // A supervisor starts the node again from its file, which must be whole.
     if (defers) {
-      const { links, routes } = inprocConfigOf(this.topology, node, this.wires, sockets)
+      const { links, routes } = inprocConfigOf(this.features, this.topology, node, this.wires, sockets)
       Object.assign(file, { links, routes })
     }
     this.deferred?.starting(node.name, false)
-    await this.startWatched(checkAcceptedConfig({ ...file, hosts }), false, async started => {
+    await this.startWatched(checkAcceptedConfig(this.features, { ...file, hosts }), false, async started => {
       const isRestart = this.running.has(node.name)
       const opened = attach(started)
       if (isRestart) this.restarted(node.name)
@@ -357,8 +352,8 @@ export class InprocLab {
    * unless the lab has closed by then.
    */
   async happen(what: string): Promise<void> {
-    const event = readEvent('at 0s', what, this.topology)
-    const endings = endingEvents(event, this.topology)
+    const event = readEvent(this.features, 'at 0s', what, this.topology)
+    const endings = endingEvents(this.features, event, this.topology)
     // Virtual time must stand still while a node starts, and here the program moves it.
     if (this.place.virtualMs !== undefined && endings.some(({ action }) => action === 'start'))
       throw new StackError('ERR_NOT_SUPPORTED', `"for=" cannot start a node again in a lab of startLab()`, {
@@ -432,7 +427,7 @@ export class InprocLab {
       case 'continue':
         return this.setPaused(first, action === 'pause')
     }
-    const play = (await labActions().get(action)?.load?.()) ?? this.place.playOf?.(action)
+    const play = (await labActions(this.features).get(action)?.load?.()) ?? this.place.playOf?.(action)
     if (play === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
     await play(event, this, this.options.say ?? (() => {}))
@@ -518,7 +513,7 @@ export class InprocLab {
     this.isClosed = true
     await this.undoing
     this.watch.close()
-    const rankOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
+    const rankOf = (name: string): number => endingTurn(this.features, nodeOf(this.topology, name))
     for (const name of [...this.names].reverse().sort((a, b) => rankOf(a) - rankOf(b)))
       await this.stopNode(name)
     if (this.temporary !== null) rmSync(this.temporary, { recursive: true, force: true })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
-import { InprocLab } from './inproc-lab.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 
 const PAIR = parseLab('f', 'version: 1\nname: x\nmode: inproc\nnodes: {a: , b: }\nlinks: [a -- b]')
@@ -32,7 +32,7 @@ it.each(['stop', 'kill'])('%s ends a paused node, and it starts only once', asyn
 })
 
 it('a place with only start, stop and kill runs a lab, which refuses to pause a node', async () => {
-  const inner = new ThisProcess()
+  const inner = new ThisProcess(FEATURES)
   const place: InprocPlace = {
     start: config => inner.start(config, () => {}),
     stop: name => inner.stop(name),

@@ -2,6 +2,7 @@
 
 import { EventLog } from '../../node/base/event-log.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
+import type { Features } from '../../node/features.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../../node/node.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
@@ -41,15 +42,20 @@ export class ThisProcess implements InprocPlace {
   private readonly machines = new Map<string, PausableHost[]>()
   /** True if every node that ended freed all its memory. */
   isWhole = true
+  private readonly features: Features
+
+  constructor(features: Features) {
+    this.features = features
+  }
 
   async start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node> {
     // An in-process node needs the shim only for its IPC port.
     const machine = new PausableHost(config.ipc === undefined ? null : undefined)
     this.machines.set(config.name, [machine])
     const options = { wires: this.wires, machine, onCreated }
-    const load = supervisorOf(config)
+    const load = supervisorOf(this.features, config)
     if (load !== undefined) return this.startKept(load, config, options, onLife)
-    const node = await Node.start(config, options)
+    const node = await Node.open(this.features, config, options)
     this.running.set(config.name, node)
     return node
   }
@@ -65,6 +71,7 @@ export class ThisProcess implements InprocPlace {
     this.machines.get(config.name)!.push(machine)
     const events = new EventLog()
     const kept = new Supervisor({
+      features: this.features,
       machine,
       disk: machine.beginLife().disk,
       events,
@@ -72,7 +79,7 @@ export class ThisProcess implements InprocPlace {
       onLife,
       directory: '.',
       waitToStart: signal => this.starts.wait(signal),
-      start: (whole, given) => Node.start(whole, { ...options, ...given }),
+      start: (whole, given) => Node.open(this.features, whole, { ...options, ...given }),
       onEnded: (_, { arenaWhole }) => {
         this.isWhole &&= arenaWhole
       },

@@ -1,4 +1,6 @@
 /** Changes the routes of a lab in one process after faults and repairs. */
+
+import type { Features } from '../../node/features.ts'
 import { replaceRoutes, restoreRoutes } from '../../node/links/route-changes.ts'
 import type { Node } from '../../node/node.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -8,6 +10,7 @@ import { wireRoutes } from '../file/routes/wire-routes.ts'
 import type { LabOutage, Topology } from '../topology/topology.ts'
 
 interface RoutedLab {
+  readonly features: Features
   readonly topology: Topology
   readonly wires: readonly PlannedWire[]
   /** @returns null if the node is not running */
@@ -69,7 +72,7 @@ export class WireRouter {
     if (this.current === topology) return
     this.change(name, node => {
       const planned = topology.nodes.find(one => one.name === name)!
-      replaceRoutes(node, wireRoutes(this.current, planned, wireFinder(wires, name)))
+      replaceRoutes(node, wireRoutes(this.lab.features, this.current, planned, wireFinder(wires, name)))
       if (topology.routing?.mode === 'shortest') restoreRoutes(node)
     })
   }

@@ -38,7 +38,7 @@ export function applyTraffic(
       if (end === undefined) continue
       const instances = setTrafficModules(
         end.stream,
-        trafficImpairs(topology, faults, node.name, end.stream.name),
+        trafficImpairs(node.features, topology, faults, node.name, end.stream.name),
       )
       for (const instance of link.kind === 'segment' ? instances : []) {
         const { only, direction } = instance.options

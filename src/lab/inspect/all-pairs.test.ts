@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { sampleSize } from './all-pairs.ts'
 
 const lab = (nodes: number) => parseLab('f', `{version: 1, name: x, nodes: {n1..${nodes}: {kind: linux}}}`)

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot'
 import { servicesSchema } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import { checkCongestion } from '../../node/modules/check-modules.ts'
 import { checkOwnServices } from '../../node/running/check-own-services.ts'
 import { unknownNames } from '../file/events/workload-names.ts'
@@ -16,22 +17,31 @@ import type { Topology } from '../topology/topology.ts'
  * @param topology - as read from that file
  * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
  */
-export async function checkOwnOptions(source: string | LabSource, topology: Topology): Promise<void> {
+export async function checkOwnOptions(
+  features: Features,
+  source: string | LabSource,
+  topology: Topology,
+): Promise<void> {
   const { nodes, mode } = topology
   const hasHosts = mode === 'netns' && nodes.some(node => node.host !== undefined)
   const complaints = hasHosts ? await (await import('../netns/hosts/check.ts')).checkHosts(topology) : []
   for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
-    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema(), services), '/', signing))
+    for (const { path, message } of await checkOwnServices(
+      features,
+      v.parse(servicesSchema(features), services),
+      '/',
+      signing,
+    ))
       complaints.push({ path: ['nodes', name, ...path], message })
   for (const node of nodes)
-    for (const { path, message } of await checkCongestion(node, node.load ?? [], '/'))
+    for (const { path, message } of await checkCongestion(features, node, node.load ?? [], '/'))
       complaints.push({ path: ['nodes', node.name, ...path], message })
-  const unknown = await unknownNames(topology)
+  const unknown = await unknownNames(features, topology)
   if (complaints.length === 0 && !unknown.some(Boolean) && !namesOwnQueue(topology)) return
-  const { input, refuse } = readInput(source, topology.variables)
+  const { input, refuse } = readInput(features, source, topology.variables)
   const places = (input.events ?? []).flatMap((event, i) =>
     Object.keys(event).map(when => ['events', i, when]),
   )
   for (const [i, path] of places.entries()) if (unknown[i]) complaints.push({ path, message: unknown[i] })
-  refuse([...complaints, ...queueComplaints(input, await queuesOfLab(topology))])
+  refuse([...complaints, ...queueComplaints(input, await queuesOfLab(features, topology))])
 }

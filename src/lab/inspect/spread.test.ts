@@ -3,13 +3,14 @@ import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { programPortPath } from '../../node/base/find-node.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { errorSummary } from '../../stack/base/sent-error.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { readEvent } from '../file/events/events.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { messagesOf, type RunRequest, send } from '../machines/messages.ts'
 import { RunningLab } from '../netns/running-lab.ts'
 import { LabJournal } from '../state/journal.ts'
@@ -140,7 +141,7 @@ it("pings with the stopped nodes of all machines, and sorts the results in the f
 
 describe('a fault on two machines', () => {
   const apply = (words: string): Promise<FaultState[]> =>
-    applyToMachines(directory, topology, readEvent('at 0s', words, topology))
+    applyToMachines(FEATURES, directory, topology, readEvent(FEATURES, 'at 0s', words, topology))
 
   it.each([
     ['kill a', [1]],
@@ -180,7 +181,7 @@ describe('a lab on other machines refuses', () => {
     journal.write({ kind: 'lab', name: 'big', id: '1', pid: 1, startTime: '0' })
     journal.write({ kind: 'up' })
     journal.close()
-    expect(() => new RunningLab('big', null as never, state)).toThrow(refusal)
+    expect(() => new RunningLab(FEATURES, 'big', null as never, state)).toThrow(refusal)
   })
 
   it('to attach a program to a node', async () => {

@@ -1,4 +1,6 @@
 /** Status, pings and faults of a lab on several machines: asks all machines at once, and merges their answers. */
+
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -71,13 +73,14 @@ export async function spreadPing(
  * @throws StackError that says which machines have the fault, if only some do
  */
 export async function applyToMachines(
+  features: Features,
   directory: LabDirectory,
   topology: Topology,
   event: LabEvent,
   signal?: AbortSignal,
 ): Promise<[FaultState, FaultState]> {
   const request = { kind: 'apply', event } as const
-  if (rulesOf(event.action).targets[0] === 'node')
+  if (rulesOf(features, event.action).targets[0] === 'node')
     return await askMachine(directory, machineOf(topology, event.targets[0]!), request, signal)
   const states = await askAll(directory, topology, request)
   return [mergeFaults(states.map(([before]) => before)), mergeFaults(states.map(([, after]) => after))]

@@ -27,7 +27,7 @@ export interface KeeperContext {
 }
 
 export async function fault({ lab, caller }: KeeperContext, words: string): Promise<void> {
-  const asked = readFault(words, lab.topology)
+  const asked = readFault(lab.features, words, lab.topology)
   if (asked.event.forMs !== undefined && !(await lab.accepts(asked.event)))
     throw new StackError('ERR_NOT_SUPPORTED', `"${words}": in real time, only play() takes "for="`, {
       hint: "or leave it out, and undo the fault with fault('reset')",
@@ -56,7 +56,7 @@ export async function play(
   { lab, signal }: KeeperContext,
   events: readonly LabEvent[],
 ): Promise<PlayedReports> {
-  const unknown = (await unknownNames({ ...lab.topology, events })).find(Boolean)
+  const unknown = (await unknownNames(lab.features, { ...lab.topology, events })).find(Boolean)
   if (unknown) throw new StackError('ERR_BAD_ARGUMENT', unknown)
   const reports = await lab.play(events, signal)
   // The reports of an interrupted play are incomplete.

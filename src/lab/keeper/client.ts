@@ -1,6 +1,7 @@
 /** The caller's end of the channel to a lab's keeper. */
 import type { Duplex } from 'node:stream'
 import { clearTimeout, setTimeout } from 'node:timers'
+import type { Features } from '../../node/features.ts'
 import { unlessAborted } from '../../stack/base/abort.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { receivedError } from '../../stack/base/sent-error.ts'
@@ -39,6 +40,7 @@ export interface KeeperCallOptions {
 }
 
 export class KeeperClient {
+  private readonly features: Features
   readonly directory: LabDirectory
   /** Reasons why a part of the lab does not work as usual. */
   readonly warnings: string[] = []
@@ -56,9 +58,9 @@ export class KeeperClient {
   private streamCount = 0
 
   /** If it rejects, the lab and the keeper are gone. */
-  static async start(request: HoldRequest, signal?: AbortSignal): Promise<KeeperClient> {
+  static async start(features: Features, request: HoldRequest, signal?: AbortSignal): Promise<KeeperClient> {
     signal?.throwIfAborted()
-    const keeper = new KeeperClient(request)
+    const keeper = new KeeperClient(features, request)
     try {
       await keeper.waitFor(Promise.race([keeper.isUp, keeper.gone]), signal)
       if (keeper.isOver) throw keeper.hasEnded()
@@ -69,7 +71,8 @@ export class KeeperClient {
     }
   }
 
-  private constructor(request: HoldRequest) {
+  private constructor(features: Features, request: HoldRequest) {
+    this.features = features
     this.request = request
     this.directory = new LabDirectory(request.topology.name)
     this.process = new KeeperProcess(request)
@@ -206,7 +209,7 @@ export class KeeperClient {
     const { id, up, owner } = readSummary(this.directory.journal)
     const isOurs = this.id === null ? !up && owner !== null && !isAlive(owner) : id === this.id
     if (!isOurs) return
-    await removeLab(this.directory, tryShim())
+    await removeLab(this.features, this.directory, tryShim())
     if (this.request.isTemporary) removeVersionFiles(this.request.topology)
   }
 }

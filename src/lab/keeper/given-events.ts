@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { ExpansionBudget } from '../../node/config/budget.ts'
 import { loadTraces } from '../../node/config/config.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readEvent } from '../file/events/events.ts'
 import { sizeTablesIn } from '../file/events/size-table.ts'
@@ -24,7 +25,11 @@ const isWritten = (event: unknown): boolean =>
   typeof event === 'object' && event !== null && Object.values(event).every(what => typeof what === 'string')
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function readGivenEvents(written: readonly WrittenEvent[], topology: Topology): LabEvent[] {
+export function readGivenEvents(
+  features: Features,
+  written: readonly WrittenEvent[],
+  topology: Topology,
+): LabEvent[] {
   if (!Array.isArray(written) || !written.every(isWritten))
     throw new StackError('ERR_BAD_ARGUMENT', 'the events must be a list, as in a lab file', {
       hint: "write play([{ 'at 1s': 'cut a--b' }]); for options alone, write play(undefined, { signal })",
@@ -34,7 +39,7 @@ export function readGivenEvents(written: readonly WrittenEvent[], topology: Topo
   const events: LabEvent[] = []
   for (const [when, what] of withTraces(written).flatMap(Object.entries))
     try {
-      const event = withTwinNumber(readEvent(when, what, topology, tables), events)
+      const event = withTwinNumber(readEvent(features, when, what, topology, tables), events)
       events.push('file' in event.options ? { ...event, directory } : event)
     } catch (error) {
       throw error instanceof RangeError

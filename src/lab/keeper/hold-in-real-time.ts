@@ -1,4 +1,6 @@
 /** Holds a lab in namespaces, or in the keeper's own process. Each function resolves to the lab's last verdict. */
+
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { goneVerdict } from '../../stack/base/verdict-rules.ts'
@@ -17,29 +19,35 @@ import type { Topology } from '../topology/topology.ts'
 import type { HoldSteps } from './hold-steps.ts'
 
 export async function holdInNamespaces(
+  features: Features,
   topology: Topology,
   { signal, warn, use }: HoldSteps,
 ): Promise<Verdict> {
   const { name } = topology
   const shim = loadShim()
   if (
-    (await bringUp(topology, { shim, inUserNamespace: isInside(), isHeld: true, warn, signal })) === 'already'
+    (await bringUp(features, topology, { shim, inUserNamespace: isInside(), isHeld: true, warn, signal })) ===
+    'already'
   )
     throw new StackError('ERR_ALREADY', `a lab ${name} is up`, {
       hint: `leave out the option "name", or run: putnext lab down ${name}`,
     })
-  const lab = await openLab(name)
+  const lab = await openLab(features, name)
   lab.isFresh = true
   try {
     return await useToEnd(lab, use)
   } finally {
-    if (lab.refusal('hold') === null) await removeLab(lab.directory, shim)
+    if (lab.refusal('hold') === null) await removeLab(features, lab.directory, shim)
   }
 }
 
 /** Uses a lab that another process has started, and leaves it up. */
-export async function holdAttached({ name }: Topology, { use }: HoldSteps): Promise<Verdict> {
-  return await useToEnd(await openLab(name), use)
+export async function holdAttached(
+  features: Features,
+  { name }: Topology,
+  { use }: HoldSteps,
+): Promise<Verdict> {
+  return await useToEnd(await openLab(features, name), use)
 }
 
 async function useToEnd(lab: LabHandle, use: HoldSteps['use']): Promise<Verdict> {
@@ -53,7 +61,7 @@ class LabInKeeper extends LabInOneProcess {
   private readonly lab: InprocLab
 
   constructor(topology: Topology, lab: InprocLab) {
-    super(new LabDirectory(topology.name), topology)
+    super(lab.features, new LabDirectory(topology.name), topology)
     this.lab = lab
   }
 
@@ -62,7 +70,11 @@ class LabInKeeper extends LabInOneProcess {
   }
 }
 
-export async function holdInProcess(topology: Topology, { use }: HoldSteps): Promise<Verdict> {
+export async function holdInProcess(
+  features: Features,
+  topology: Topology,
+  { use }: HoldSteps,
+): Promise<Verdict> {
   const { runInForeground } = await import('../inproc/inproc-foreground.ts')
   let started!: InprocLab
   const onUp = (lab: InprocLab): Promise<void> => {
@@ -72,6 +84,10 @@ export async function holdInProcess(topology: Topology, { use }: HoldSteps): Pro
   // A node in this process gets its port for programs only at its start, and the caller may ask for any node's sockets.
   const ipc = tryShim() !== null
   const nodes = topology.nodes.map(node => ({ ...node, ipc: node.ipc || (ipc && node.kind !== 'switch') }))
-  await runInForeground({ ...topology, nodes }, { say: () => {}, signal: AbortSignal.abort(), onUp })
+  await runInForeground(
+    features,
+    { ...topology, nodes },
+    { say: () => {}, signal: AbortSignal.abort(), onUp },
+  )
   return started.verdict()
 }

@@ -1,4 +1,6 @@
 /** Holds a lab in virtual time. Time stands still until `play`, which runs the simulation to its end. */
+
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { VerdictError } from '../../stack/base/verdict-rules.ts'
@@ -24,7 +26,7 @@ class HeldSimulation extends LabInOneProcess {
   private playEnded: Promise<unknown> | null = null
 
   constructor(topology: Topology, simulation: Simulation) {
-    super(new LabDirectory(topology.name), topology)
+    super(simulation.features, new LabDirectory(topology.name), topology)
     this.simulation = simulation
     this.standing = simulation.standStill(this.moving.signal)
   }
@@ -65,9 +67,13 @@ class HeldSimulation extends LabInOneProcess {
 }
 
 /** @returns the lab's last verdict */
-export function holdSimulation(topology: Topology, { use }: HoldSteps): Promise<Verdict> {
+export function holdSimulation(features: Features, topology: Topology, { use }: HoldSteps): Promise<Verdict> {
   return withSite(topology, { say: SILENT }, async site => {
-    const simulation = await Simulation.start(topology, { say: SILENT, sockets: site.sockets, isHeld: true })
+    const simulation = await Simulation.start(features, topology, {
+      say: SILENT,
+      sockets: site.sockets,
+      isHeld: true,
+    })
     await site.up(simulation)
     const lab = new HeldSimulation(topology, simulation)
     await use(lab)

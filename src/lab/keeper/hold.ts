@@ -1,5 +1,6 @@
 /** Starts a lab of any mode in its keeper, holds it for a while, and removes it. */
 import { spawn } from 'node:child_process'
+import type { Features } from '../../node/features.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { reportStalls } from '../../stack/host/process/own-process.ts'
 import type { LabSource } from '../file/lab-file.ts'
@@ -17,7 +18,9 @@ export interface HoldRequest {
   readonly isTemporary: boolean
 }
 
-const HOLDERS: Readonly<Record<LabMode, (topology: Topology, steps: HoldSteps) => Promise<Verdict>>> = {
+const HOLDERS: Readonly<
+  Record<LabMode, (features: Features, topology: Topology, steps: HoldSteps) => Promise<Verdict>>
+> = {
   netns: holdInNamespaces,
   inproc: holdInProcess,
   sim: async (...all) => (await import('./hold-simulation.ts')).holdSimulation(...all),
@@ -36,16 +39,17 @@ function signalAtEndOfInput(): void {
 
 /** @returns the lab's last verdict */
 export async function holdLab(
+  features: Features,
   { source, topology, isTemporary }: HoldRequest,
   steps: HoldSteps,
 ): Promise<Verdict> {
-  if (source === null) return await holdAttached(topology, steps)
+  if (source === null) return await holdAttached(features, topology, steps)
   if (topology.mode !== 'netns') signalAtEndOfInput()
   if (topology.mode === 'inproc') reportStalls()
-  await checkOwnOptions(source, topology)
+  await checkOwnOptions(features, source, topology)
   steps.signal.throwIfAborted()
   try {
-    return await HOLDERS[topology.mode](topology, steps)
+    return await HOLDERS[topology.mode](features, topology, steps)
   } finally {
     if (isTemporary) removeVersionFiles(topology)
   }

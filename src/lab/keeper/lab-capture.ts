@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import * as v from 'valibot'
 import { whole } from '../../node/base/check-request.ts'
 import { checkCallOptions, optional } from '../../node/config/call-options.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import { writePrivateFile } from '../../stack/host/file/private-file.ts'
@@ -93,6 +94,7 @@ function packetsOf(pcapng: Uint8Array, { frameLine, packetLine }: PacketTexts): 
 
 /** Resolves once packets are recorded. */
 export async function startCapture(
+  features: Features,
   keeper: KeeperClient,
   node: string,
   given: LabCaptureOptions = {},
@@ -146,7 +148,7 @@ export async function startCapture(
     if (notRecorded > 0) throw incomplete(`has missed ${counted(notRecorded, 'packet')}`)
     if (failure !== undefined)
       throw new StackError('ERR_HOST', `the capture on ${node} broke off: ${failure}`)
-    return packetsOf(pcapng, await packetTexts())
+    return packetsOf(pcapng, await packetTexts(features))
   }
   let result: Promise<LabPacket[]> | null = null
   const stop = (): Promise<LabPacket[]> => {

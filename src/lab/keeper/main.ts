@@ -1,5 +1,6 @@
 /** The process of a lab's keeper. A test's process has threads, so it cannot enter a user namespace itself. */
 import { Socket } from 'node:net'
+import type { Features } from '../../node/features.ts'
 import { isInside, runInLab, runInNewUserNamespace } from '../netns/privileges.ts'
 import { CHANNEL_DESCRIPTOR, IN_RUNNING_LAB, IN_USER_NAMESPACE } from './protocol.ts'
 
@@ -8,7 +9,7 @@ function onEndingSignal(listener: () => void): void {
 }
 
 /** @returns the exit code */
-export async function runKeeper([place, lab]: readonly string[]): Promise<number> {
+export async function runKeeper(features: Features, [place, lab]: readonly string[]): Promise<number> {
   // The reader of these may die at any time, and the lab must be removed then.
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {})
   const ending = new AbortController()
@@ -22,7 +23,7 @@ export async function runKeeper([place, lab]: readonly string[]): Promise<number
     onEndingSignal(() => ending.abort())
     return await inner
   }
-  const server = new (await import('./server.ts')).KeeperServer()
+  const server = new (await import('./server.ts')).KeeperServer(features)
   onEndingSignal(() => server.endLab())
   await server.serve(new Socket({ fd: CHANNEL_DESCRIPTOR }))
   return 0

@@ -1,4 +1,5 @@
-/** The line of text for a captured packet. The decoders are those of the tools, so an entry point supplies them. */
+/** The line of text for a captured packet. The decoders are those of the tools, so a feature supplies them. */
+import { type Features, hooksOf } from '../../node/features.ts'
 
 export interface PacketTexts {
   /** @param size - of the whole packet, of which `bytes` may be only the beginning */
@@ -6,10 +7,10 @@ export interface PacketTexts {
   frameLine(bytes: Uint8Array, size: number): string
 }
 
-let load: () => Promise<PacketTexts>
-
-export function givePacketTexts(given: () => Promise<PacketTexts>): void {
-  load = given
+export interface PacketTextHooks {
+  /** Loads the decoder of packets, which belongs to the tools. The role of the feature `page`. */
+  packetTexts?(): Promise<PacketTexts>
 }
 
-export const packetTexts = (): Promise<PacketTexts> => load()
+export const packetTexts = (features: Features): Promise<PacketTexts> =>
+  hooksOf<PacketTextHooks>(features).find(feature => feature.packetTexts)!.packetTexts!()

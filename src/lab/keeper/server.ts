@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Features } from '../../node/features.ts'
 import { sentError } from '../../stack/base/sent-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { VerdictError } from '../../stack/base/verdict-rules.ts'
@@ -21,12 +22,17 @@ export type HoldNews = { readonly warning: string } | { readonly id: string | nu
 type Answering = (argument: unknown, signal: AbortSignal, notify: (news: unknown) => void) => Promise<unknown>
 
 export class KeeperServer {
+  private readonly features: Features
   private readonly streams = new Map<number, Duplex>()
   /** The calls in progress, other than `hold`. */
   private readonly calls = new Map<AbortController, Promise<void>>()
   private readonly holding = new AbortController()
   private held: Promise<void> = Promise.resolve()
   private lab: LabHandle | null = null
+
+  constructor(features: Features) {
+    this.features = features
+  }
 
   /** Resolves when the channel has closed and the lab is gone. */
   async serve(socket: Duplex): Promise<void> {
@@ -69,7 +75,7 @@ export class KeeperServer {
       for (const abort of this.calls.keys()) abort.abort()
       await Promise.race([Promise.all(this.calls.values()), delay(WIND_UP_MS)])
     }
-    return await holdLab(request, { signal, warn: warning => notify({ warning }), use })
+    return await holdLab(this.features, request, { signal, warn: warning => notify({ warning }), use })
   }
 
   private async run(

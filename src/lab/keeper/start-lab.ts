@@ -18,7 +18,7 @@ import { isName, type LabFileInput } from '../topology/schema.ts'
 import type { LabMode } from '../topology/topology.ts'
 import { KeeperClient } from './client.ts'
 import type { NamesOfKeys } from './node-names.ts'
-import { StartedLab } from './started-lab.ts'
+import { type LabLibrary, StartedLab } from './started-lab.ts'
 
 /** The options of {@link startLab}. Most override a setting of the lab's file, as the flags of `lab up` do. */
 export interface StartLabOptions {
@@ -54,40 +54,20 @@ const OPTIONS: readonly string[] = [
   'until',
 ] satisfies (keyof StartLabOptions)[]
 
-/**
- * Starts a lab, and resolves when all its nodes are healthy. It needs root only where `putnext lab up` does.
- *
- * A separate process holds the lab on this machine, and removes it when this process ends, even by SIGKILL. Each call
- * starts a separate lab, so tests can run in parallel. Events are played only by {@link StartedLab.play}.
- * @param file - the path of a lab file, or its content as an object
- * @throws ConfigError for a wrong file; StackError `ERR_PERMISSION` or `ERR_NOT_SUPPORTED` where {@link whyNoLab} gives a reason. If a node
- * does not start, the error has the last lines of its log, and nothing is left.
- * @example
- * ```js
- * import { startLab } from 'putnext/lab'
- *
- * const lab = await startLab({ nodes: { a: {}, b: {} }, links: ['a -- b'] }, { mode: 'sim' })
- * await lab.fault('impair a--b delay=10ms')
- * const { traffic } = await lab.play([{ 'at 0s': 'ping a b every=100ms for=1s' }])
- * console.log(traffic[0].meanMs)
- * await lab.close()
- * ```
- * Output:
- * ```text
- * 20
- * ```
- */
+/** Starts a lab in a process that holds it. `src/entry/lab.ts` documents it. */
 export async function startLab<Keys extends string = string>(
+  library: LabLibrary,
   file: string | URL | (LabFileInput & { nodes: { [Key in Keys]?: LabFileInput['nodes'][string] } }),
   options: StartLabOptions = {},
 ): Promise<StartedLab<NamesOfKeys<Keys>>> {
+  const { features } = library
   checkOptions(options)
   const { mode, seed, variables, portOffset, until } = options
   const signal = AbortSignal.any([options.signal, until].filter(one => one !== undefined))
   const isFile = typeof file === 'string' || file instanceof URL
   const source = isFile ? sourceOfFile(pathOf(file)) : sourceOfObject(file)
   const warnings: string[] = []
-  const topology = parseLab(source.name, source.text, {
+  const topology = parseLab(features, source.name, source.text, {
     name: options.name ?? randomName(isFile ? parse(source.name).name : file.name),
     directory: pathOf(options.directory ?? (isFile ? dirname(source.name) : '.')),
     variables,
@@ -98,24 +78,23 @@ export async function startLab<Keys extends string = string>(
   })
   refuseIgnored(topology, false)
   const keeper = await KeeperClient.start(
+    features,
     { source, topology, isTemporary: options.name === undefined },
     signal,
   )
   keeper.warnings.unshift(...warnings)
   for (const text of keeper.warnings) process.emitWarning(text, 'PutnextWarning')
   // The start may adapt the lab to this machine, which may lack IPv6.
-  return new StartedLab(keeper.directory.readTopology() ?? topology, keeper, until)
+  return new StartedLab(library, keeper.directory.readTopology() ?? topology, keeper, until)
 }
 
-/**
- * Opens a lab that is already up on this machine, such as one that vitest's `globalSetup` or `putnext lab up` has
- * started. Its `close` ends only the programs, forwards and captures of this caller, and leaves the lab and its faults.
- * @throws StackError `ERR_NOT_FOUND` if there is no such lab, `ERR_NOT_SUPPORTED` for a simulation or several machines
- */
+/** Opens a lab that is already up on this machine. */
 export async function attachToLab<Names extends string = string>(
+  library: LabLibrary,
   name: string,
   options: Pick<StartLabOptions, 'until'> = {},
 ): Promise<StartedLab<Names>> {
+  const { features } = library
   const unknown = Object.keys(options).find(key => key !== 'until')
   if (unknown !== undefined)
     throw new StackError('ERR_BAD_ARGUMENT', `attachToLab has no option "${unknown}", only "until"`)
@@ -125,7 +104,7 @@ export async function attachToLab<Names extends string = string>(
       'ERR_BAD_ARGUMENT',
       `attachToLab needs the name of a lab, not ${JSON.stringify(name)}`,
     )
-  const lab = await (await import('../kinds/open-lab.ts')).openLab(name)
+  const lab = await (await import('../kinds/open-lab.ts')).openLab(features, name)
   const { topology } = lab
   if (!lab.summary().up) throw notUp(lab.directory)
   if (topology.mode === 'sim' || topology.machines !== undefined)
@@ -133,8 +112,8 @@ export async function attachToLab<Names extends string = string>(
       hint: 'use commands such as "putnext lab fault" for it',
     })
   checkHolder(name, lab.summary().holder)
-  const keeper = await KeeperClient.start({ source: null, topology, isTemporary: false })
-  return new StartedLab(topology, keeper, options.until)
+  const keeper = await KeeperClient.start(features, { source: null, topology, isTemporary: false })
+  return new StartedLab(library, topology, keeper, options.until)
 }
 
 /**

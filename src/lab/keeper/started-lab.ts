@@ -1,6 +1,7 @@
 /** The object that `startLab` returns. Its calls reach the lab's `LabHandle` through the keeper. */
 
 import type { ControlClient } from '../../node/control/client.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { judgeVerdict, VerdictError, verdictError } from '../../stack/base/verdict-rules.ts'
@@ -29,16 +30,16 @@ export interface LabCallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/**
- * A lab that {@link startLab} has started. It ends with {@link close}, or with this process, which it does not keep
- * alive. After its end, calls reject with `ERR_STREAM_CLOSED`, or with `ERR_HANGUP` if something else has ended it.
- *
- * In the mode `sim`, virtual time stands still while your code runs. Prepare the lab with {@link fault}, and then let
- * {@link play} run it to its end. To run your own code in virtual time, use `putnext/simulate`.
- * @typeParam Names - the names of the nodes, which the compiler checks if the lab was given as an object
- * @sealed
- */
+/** The features, and the class of control clients, which the entry point supplies. */
+export interface LabLibrary {
+  readonly features: Features
+  readonly clientClass: new (path: string) => ControlClient
+}
+
+/** A lab that a program has started or opened. `src/entry/lab.ts` documents it. @sealed */
 export class StartedLab<Names extends string = string> implements AsyncDisposable {
+  private readonly features: Features
+  private readonly clientClass: LabLibrary['clientClass']
   /** The lab's nodes and links, with their addresses. */
   readonly topology: Topology
   private readonly keeper: KeeperClient
@@ -49,10 +50,17 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
   private readonly stopWatching: () => void
 
   /** @internal */
-  constructor(topology: Topology, keeper: KeeperClient, until?: AbortSignal) {
+  constructor(
+    { features, clientClass }: LabLibrary,
+    topology: Topology,
+    keeper: KeeperClient,
+    until?: AbortSignal,
+  ) {
+    this.features = features
+    this.clientClass = clientClass
     this.topology = topology
     this.keeper = keeper
-    this.use = new LabUse(keeper.directory, () => keeper.checkOpen())
+    this.use = new LabUse(features, keeper.directory, () => keeper.checkOpen())
     const close = (): void =>
       void this.close().catch(error => process.emitWarning(error.message, 'PutnextWarning'))
     this.stopWatching = () => until?.removeEventListener('abort', close)
@@ -131,7 +139,8 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     { signal }: LabCallOptions = {},
   ): Promise<PlayedReports> {
     return this.call(async () => {
-      const due = events === undefined ? this.topology.events : readGivenEvents(events, this.topology)
+      const due =
+        events === undefined ? this.topology.events : readGivenEvents(this.features, events, this.topology)
       if (due === undefined)
         throw new StackError('ERR_BAD_ARGUMENT', `the lab ${this.name} has no events to play`, {
           hint: "give some, as in play([{ 'at 0s': 'ping a b' }])",
@@ -257,7 +266,9 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
    * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host
    */
   control<Node extends string>(node: LabNodeName<Names, Node>): Promise<ControlClient> {
-    return this.call(async () => stackOf(await this.runningLab(), node, 'control()'))
+    return this.call(
+      async () => new this.clientClass(stackOf(await this.runningLab(), node, 'control()').path),
+    )
   }
 
   /**
@@ -271,7 +282,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
   ): Promise<LabCapture> {
     return this.call(async () => {
       const { startCapture } = await import('./lab-capture.ts')
-      return await this.use.keep(await startCapture(this.keeper, node, options))
+      return await this.use.keep(await startCapture(this.features, this.keeper, node, options))
     })
   }
 

@@ -22,7 +22,7 @@ import { type LabCaller, type LabFault, LabHandle, type LabProblem, type LabVisi
 
 export class LabInNamespaces extends LabHandle {
   namespaces(): RunningLab {
-    return new RunningLab(this.name, loadShim(), dirname(this.directory.path))
+    return new RunningLab(this.features, this.name, loadShim(), dirname(this.directory.path))
   }
 
   async status(_caller: LabCaller): Promise<LabStatus | LabProblem> {
@@ -87,7 +87,10 @@ export class ShareOfLab extends LabInNamespaces {
 
   override async apply(fault: LabFault, caller: LabCaller): Promise<[FaultState, FaultState]> {
     const { event } = fault
-    if (rulesOf(event.action).targets[0] !== 'node' || !isHere(this.topology, event.targets[0]!))
+    if (
+      rulesOf(this.features, event.action).targets[0] !== 'node' ||
+      !isHere(this.topology, event.targets[0]!)
+    )
       throw notHere(`this fault concerns other machines of the lab ${this.name}`)
     return await super.apply(fault, caller)
   }

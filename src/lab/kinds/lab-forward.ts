@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process'
 import { isIP, type Socket } from 'node:net'
 import * as v from 'valibot'
 import { checkCallOptions, optional } from '../../node/config/call-options.ts'
+import type { Features } from '../../node/features.ts'
 import { isPort } from '../../stack/base/address/port-mapping.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
@@ -37,10 +38,10 @@ export interface OpenForward extends AsyncDisposable {
 
 const SCHEMA = optional({ protocol: v.picklist(['tcp', 'udp']) })
 
-function refuseGuarded({ nodes }: Topology, address: string): void {
+function refuseGuarded(features: Features, { nodes }: Topology, address: string): void {
   const owner = nodes.find(({ addresses }) => addresses.map(cidrAddress).includes(address))
   for (const { name, services } of owner === undefined ? nodes : [owner]) {
-    const service = guardedServiceOf(services)
+    const service = guardedServiceOf(features, services)
     if (service !== undefined)
       throw new StackError(
         'ERR_NOT_SUPPORTED',
@@ -64,7 +65,7 @@ export function planForward(
     })
   checkCallOptions('forward', SCHEMA, options)
   const address = isIP(to) === 0 ? addressOfNode(lab.topology, to) : to
-  if (options.protocol === 'udp') refuseGuarded(lab.topology, address)
+  if (options.protocol === 'udp') refuseGuarded(lab.features, lab.topology, address)
   if (namedNode(lab, from).kind === 'switch')
     throw new StackError('ERR_NOT_SUPPORTED', `${from} is a switch, which cannot call a server`)
   const namespace = lab.namespaces()?.namespacePath(from)

@@ -3,6 +3,7 @@
  * which kind of lab it has. A kind refuses what it cannot do.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -84,6 +85,7 @@ export interface EndedLab {
 }
 
 export abstract class LabHandle {
+  readonly features: Features
   readonly directory: LabDirectory
   /** The id that the lab had when it was opened; null if there was no lab. */
   readonly id: string | null
@@ -93,7 +95,8 @@ export abstract class LabHandle {
   private readonly ownFaults = new Map<string, LabEvent>()
   private isPlaying = false
 
-  constructor(directory: LabDirectory, topology: Topology | null) {
+  constructor(features: Features, directory: LabDirectory, topology: Topology | null) {
+    this.features = features
     this.directory = directory
     this.saved = topology
     this.id = this.summary().id
@@ -142,7 +145,7 @@ export abstract class LabHandle {
   /** Returns false for a fault that needs virtual time. */
   async accepts({ action, forMs }: LabEvent): Promise<boolean> {
     const { canApply } = await import('../file/events/real-time-actions.ts')
-    return canApply(action, this.topology.mode) && forMs === undefined
+    return canApply(this.features, action, this.topology.mode) && forMs === undefined
   }
 
   /** Applies a fault that the lab {@link accepts}. @returns the lab's state before and after */
@@ -158,7 +161,7 @@ export abstract class LabHandle {
   async play(events: readonly LabEvent[], signal: AbortSignal): Promise<PlayedReports> {
     const { playableEvents, playEvents } = await import('../play/play.ts')
     const asked = withEvents(this.topology, events)
-    playableEvents(asked)
+    playableEvents(this.features, asked)
     if (this.isPlaying)
       throw new StackError('ERR_BUSY', `the lab ${this.name} is playing events already`, {
         hint: 'give all events to one play(), or await the first',
@@ -167,7 +170,7 @@ export abstract class LabHandle {
     this.isFresh = false
     this.isPlaying = true
     try {
-      return await playEvents(asked, lab, () => {}, signal)
+      return await playEvents(this.features, asked, lab, () => {}, signal)
     } finally {
       this.isPlaying = false
     }
@@ -218,7 +221,7 @@ export abstract class LabHandle {
   /** Removes the lab, complete or not. @param say - called with a description of each wait */
   async end(caller: LabCaller, say: (text: string) => void): Promise<EndedLab> {
     await this.interruptOwner(caller)
-    const removal = await removeLab(this.directory, tryShim(), say)
+    const removal = await removeLab(this.features, this.directory, tryShim(), say)
     const text = `${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`
     return { removal, text }
   }

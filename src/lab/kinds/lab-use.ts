@@ -4,6 +4,7 @@
  */
 
 import { dirname } from 'node:path'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
@@ -29,6 +30,7 @@ async function endOfLog(lab: LabHandle, node: string, bytes: number): Promise<st
 }
 
 export class LabUse {
+  private readonly features: Features
   private readonly directory: LabDirectory
   private readonly checkOpen: () => Promise<void>
   private readonly kept: AsyncDisposable[] = []
@@ -39,14 +41,15 @@ export class LabUse {
   private isClosed = false
 
   /** @param checkOpen - rejects with the reason if the lab has ended */
-  constructor(directory: LabDirectory, checkOpen: () => Promise<void>) {
+  constructor(features: Features, directory: LabDirectory, checkOpen: () => Promise<void>) {
+    this.features = features
     this.directory = directory
     this.checkOpen = checkOpen
   }
 
   async lab(): Promise<LabHandle> {
     await this.checkOpen()
-    const lab = await openLab(this.directory.lab, dirname(this.directory.path))
+    const lab = await openLab(this.features, this.directory.lab, dirname(this.directory.path))
     if (this.isClosed) throw this.closedError()
     return lab
   }
@@ -98,7 +101,7 @@ export class LabUse {
   private async readLastLogs(): Promise<LastLogs | null> {
     try {
       await this.checkOpen()
-      const lab = await openLab(this.directory.lab, dirname(this.directory.path))
+      const lab = await openLab(this.features, this.directory.lab, dirname(this.directory.path))
       const names = [FABRIC, ...lab.topology.nodes.map(({ name }) => name)]
       const texts = new Map<string, string>()
       for (const name of names)

@@ -61,7 +61,7 @@ export class LabOnMachines extends LabHandle {
   }
 
   apply({ event }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
-    return applyToMachines(this.directory, this.topology, event, signal)
+    return applyToMachines(this.features, this.directory, this.topology, event, signal)
   }
 
   async log(node: string, caller: LabCaller): Promise<number> {
@@ -90,7 +90,7 @@ export class LabOnMachines extends LabHandle {
   /** `removeLab` ends the launcher, and gives it the time that its engine needs. */
   override async end(_caller: LabCaller, say: (text: string) => void): Promise<EndedLab> {
     const machines = this.topology.machines!.names
-    const removal = await removeLab(this.directory, tryShim(), say)
+    const removal = await removeLab(this.features, this.directory, tryShim(), say)
     return { removal: { ...removal, machines }, text: counted(machines.length, 'machine') }
   }
 

@@ -1,5 +1,6 @@
 /** Opens a running lab of any kind by its name. Each kind loads only its own code. */
 
+import type { Features } from '../../node/features.ts'
 import { readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
 import { type LabKind, labKind, traitsOf } from '../state/lab-kind.ts'
@@ -8,7 +9,7 @@ import { refuseOldLab } from '../state/old-lab.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
 
-type HandleClass = new (directory: LabDirectory, topology: Topology | null) => LabHandle
+type HandleClass = new (features: Features, directory: LabDirectory, topology: Topology | null) => LabHandle
 
 const HANDLES: Readonly<Record<LabKind, () => Promise<HandleClass>>> = {
   namespaces: async () => (await import('./in-namespaces.ts')).LabInNamespaces,
@@ -22,17 +23,20 @@ const HANDLES: Readonly<Record<LabKind, () => Promise<HandleClass>>> = {
  * @param state - overrides the state directory
  * @throws StackError `ERR_NOT_SUPPORTED` for a lab of a release that is too old
  */
-export async function openLab(name: string, state?: string): Promise<LabHandle> {
+export async function openLab(features: Features, name: string, state?: string): Promise<LabHandle> {
   const directory = new LabDirectory(name, state)
   const topology = directory.readTopology()
   await refuseOldLab(directory, topology)
-  return await handleOf(directory, topology)
+  return await handleOf(features, directory, topology)
 }
 
 /** Opens a lab of any release, in order to remove it. */
-export async function openLabToEnd(name: string): Promise<Pick<LabHandle, 'name' | 'directory' | 'end'>> {
+export async function openLabToEnd(
+  features: Features,
+  name: string,
+): Promise<Pick<LabHandle, 'name' | 'directory' | 'end'>> {
   const directory = new LabDirectory(name)
-  return await handleOf(directory, directory.readTopology())
+  return await handleOf(features, directory, directory.readTopology())
 }
 
 /** The names of the labs, without the folders that a killed launcher or lab in one process has left behind. */
@@ -43,5 +47,8 @@ export const labsInUse = (state: string): string[] =>
     return id !== null && (!traitsOf(directory.readTopology()).endsWithOwner || isAlive(owner!))
   })
 
-const handleOf = async (directory: LabDirectory, topology: Topology | null): Promise<LabHandle> =>
-  new (await HANDLES[labKind(topology)]())(directory, topology)
+const handleOf = async (
+  features: Features,
+  directory: LabDirectory,
+  topology: Topology | null,
+): Promise<LabHandle> => new (await HANDLES[labKind(topology)]())(features, directory, topology)

@@ -1,3 +1,4 @@
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionWord, readEvent } from '../file/events/events.ts'
 import { refuseLoneValues } from '../file/events/lone-values.ts'
@@ -11,10 +12,10 @@ import type { LabFault } from './lab-handle.ts'
  * @throws StackError `ERR_BAD_ARGUMENT`, or `ERR_BAD_CONFIG` for a value that cannot act, and for a measurement in a
  * lab whose kernel hosts are replaced
  */
-export function readFault(text: string, topology: Topology): LabFault {
+export function readFault(features: Features, text: string, topology: Topology): LabFault {
   const words = text.trim().replace(/^\S+/, actionWord)
   try {
-    const event = readEvent('at 0s', words, topology)
+    const event = readEvent(features, 'at 0s', words, topology)
     if (event.action === 'impair' && !('keep' in event.options)) refuseLoneValues(event)
     if (isMeasurement(event.action)) refuseIgnored(withEvents(topology, [event]), true)
     return { event, words }

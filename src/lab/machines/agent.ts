@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/base/version.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { sentError } from '../../stack/base/sent-error.ts'
 import { grantedCpus } from '../../stack/host/process/granted.ts'
@@ -61,6 +62,7 @@ interface LinksStep {
 
 /** The steps that bring a share up. The launcher lets all machines finish one step before it begins the next. */
 export class ShareSteps {
+  private readonly features: Features
   lab: RunningLab | undefined
   say: (text: string) => void = () => {}
   private readonly silenceMs: number
@@ -69,7 +71,8 @@ export class ShareSteps {
   private up: Promise<unknown> | undefined
   private follower: LogFollower | undefined
 
-  constructor(silenceMs: number, fail: (error: Error) => void) {
+  constructor(features: Features, silenceMs: number, fail: (error: Error) => void) {
+    this.features = features
     this.silenceMs = silenceMs
     this.fail = fail
   }
@@ -95,7 +98,7 @@ export class ShareSteps {
       }
       // Even as root, the names of the namespaces belong in the lab's private directory, not in the machine's /run.
       const options = { shim: loadShim(), inUserNamespace: true, beforeNodes }
-      this.up = bringUp(step.topology, { ...options, say: text => this.say(text) })
+      this.up = bringUp(this.features, step.topology, { ...options, say: text => this.say(text) })
       this.up.catch(reject)
     })
   }
@@ -156,7 +159,10 @@ function serve(steps: ShareSteps, service: string, stream: Duplex): void {
 }
 
 /** Serves the launcher until it closes the input or falls silent. @throws StackError if the relay dies */
-export async function runAgent({ port, silenceMs, addresses = [] }: AgentSettings): Promise<void> {
+export async function runAgent(
+  features: Features,
+  { port, silenceMs, addresses = [] }: AgentSettings,
+): Promise<void> {
   process.env['PATH'] = pathWithOwnPrograms(join(MEMORY_DIRECTORY, 'putnext-bin'), process.env['PATH'])
   const channel = new AgentChannel(process.stdin, process.stdout)
   const versions = { protocol: PROTOCOL_VERSION, putnext: VERSION, node: process.versions.node }
@@ -164,13 +170,13 @@ export async function runAgent({ port, silenceMs, addresses = [] }: AgentSetting
   let steps: ShareSteps | undefined
   try {
     await new Promise((resolve, reject) => {
-      const share = new ShareSteps(silenceMs, reject)
+      const share = new ShareSteps(features, silenceMs, reject)
       steps = share
       new Socket({ fd: PARENT_FD }).on('error', resolve).on('close', resolve).resume()
       channel.run(silenceMs, (service, stream) => serve(share, service, stream)).then(resolve, reject)
     })
   } finally {
     if (steps?.lab !== undefined)
-      await Promise.race([removeLab(steps.lab.directory, loadShim()), delay(AGENT_END_MS)])
+      await Promise.race([removeLab(features, steps.lab.directory, loadShim()), delay(AGENT_END_MS)])
   }
 }

@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { writeSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { errorSummary, sentError } from '../../stack/base/sent-error.ts'
 import { tryShim } from '../../stack/host/shim.ts'
@@ -39,11 +40,11 @@ function reportEnd(directory: LabDirectory, reason: string): void {
 }
 
 /** The watchdog's work. Each agent has seen its input close, and ends by itself. */
-export async function cleanUpAfterLauncher(lab: string): Promise<void> {
+export async function cleanUpAfterLauncher(features: Features, lab: string): Promise<void> {
   const directory = new LabDirectory(lab)
   if (launchNote(directory).read()?.watchdog.pid !== process.pid) return
   reportEnd(directory, 'its launcher was killed')
-  await removeLab(directory, null).catch((error: Error) => reportEnd(directory, error.message))
+  await removeLab(features, directory, null).catch((error: Error) => reportEnd(directory, error.message))
 }
 
 /** @returns the watchdog's input */
@@ -58,20 +59,26 @@ function startWatchdog(directory: LabDirectory, plan: LaunchPlan): Writable {
 }
 
 /** @returns false if this very lab is up already */
-async function claim(directory: LabDirectory, plan: LaunchPlan, id: string): Promise<boolean> {
+async function claim(
+  features: Features,
+  directory: LabDirectory,
+  plan: LaunchPlan,
+  id: string,
+): Promise<boolean> {
   const self = recordOf(process.pid)!
   while (
     !directory.claim({ kind: 'lab', version: JOURNAL_VERSION, name: directory.lab, id, ...self }, self)
   ) {
     const { up, owner } = readSummary(directory.journal)
     if (up && isAlive(owner!) && isDeepStrictEqual(launchNote(directory).read()?.plan, plan)) return false
-    await alreadyUp(directory, plan.topology, { shim: tryShim(), say })
+    await alreadyUp(features, directory, plan.topology, { shim: tryShim(), say })
   }
   forgetEnd(directory)
   return true
 }
 
 async function holdLab(
+  features: Features,
   plan: LaunchPlan,
   life: AbortController,
   commandGone: Promise<unknown>,
@@ -80,10 +87,10 @@ async function holdLab(
   const id = randomBytes(8).toString('hex')
   const ended = once(life.signal, 'abort').then(() => Promise.reject(life.signal.reason))
   ended.catch(() => {})
-  if (!(await claim(directory, plan, id)))
+  if (!(await claim(features, directory, plan, id)))
     return reply({ result: { result: 'already', roundTrips: [], grants: [] } })
   const watchdog = startWatchdog(directory, plan)
-  const launcher = new Launcher(plan, directory, life, say)
+  const launcher = new Launcher(features, plan, directory, life, say)
   // No command can reach a lab without its files. A logout removes them if they are in XDG_RUNTIME_DIR.
   setInterval(() => directory.exists || life.abort(onPurpose('its files were removed')), FILES_CHECK_MS)
   let isUp = false
@@ -102,7 +109,7 @@ async function holdLab(
     }
     say('rolling back')
     await launcher.stop()
-    await removeLab(directory, null, say).catch((failure: Error) => {
+    await removeLab(features, directory, null, say).catch((failure: Error) => {
       say(failure.message)
       reportEnd(directory, failure.message)
     })
@@ -115,7 +122,7 @@ async function holdLab(
 const onPurpose = (reason: string): StackError => new StackError('ERR_CONN_ABORTED', reason)
 
 /** Reads the plan from the standard input. If that input closes before the lab is up, the lab is removed again. */
-export async function runLauncher(): Promise<void> {
+export async function runLauncher(features: Features): Promise<void> {
   const life = new AbortController()
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   process.on('uncaughtException', error => life.abort(error))
@@ -125,6 +132,8 @@ export async function runLauncher(): Promise<void> {
   const messages = messagesOf<LaunchPlan>(process.stdin)
   const { value: plan } = await messages.next()
   if (plan !== undefined)
-    await holdLab(plan, life, messages.next()).catch((error: unknown) => reply({ error: sentError(error) }))
+    await holdLab(features, plan, life, messages.next()).catch((error: unknown) =>
+      reply({ error: sentError(error) }),
+    )
   await new Promise(resolve => process.stdout.write('', resolve))
 }

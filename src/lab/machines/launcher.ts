@@ -10,6 +10,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
@@ -53,6 +54,7 @@ interface GreetedMachine extends AgentGreeting {
 }
 
 export class Launcher {
+  private readonly features: Features
   private readonly plan: LaunchPlan
   private readonly directory: LabDirectory
   private readonly journal: LabJournal
@@ -62,7 +64,14 @@ export class Launcher {
   private readonly agents: RemoteAgent[] = []
   private readonly holders: EngineProcess[] = []
 
-  constructor(plan: LaunchPlan, directory: LabDirectory, life: AbortController, say: (text: string) => void) {
+  constructor(
+    features: Features,
+    plan: LaunchPlan,
+    directory: LabDirectory,
+    life: AbortController,
+    say: (text: string) => void,
+  ) {
+    this.features = features
     this.plan = plan
     this.directory = directory
     this.journal = new LabJournal(directory.journal)
@@ -82,7 +91,7 @@ export class Launcher {
       this.say(`the kernel of ${lacking.name} has no IPv6: the lab has IPv4 only`)
       topology = withoutIpv6(topology)
     }
-    if (topology.nodes.some(node => labCertifier()?.certifies(node)))
+    if (topology.nodes.some(node => labCertifier(this.features)?.certifies(node)))
       checkClocks(await Promise.all(agents.map(agent => this.clockOf(agent))))
     const grants = this.grantsOf(greetings)
     const roundTrips = await this.makeLinks(topology, grants)
@@ -93,7 +102,7 @@ export class Launcher {
     for (const { name } of stacks)
       await this.passOn(directory.socket(name), agents[machineOf(topology, name)]!, `socket ${name}`)
     // A service may need nodes of a machine that came up later than its own.
-    await this.waitFor('services to be ready', untilServing(directory, topology.nodes))
+    await this.waitFor('services to be ready', untilServing(this.features, directory, topology.nodes))
     this.journal.write({ kind: 'up' })
     for (const machine of agents.keys()) void this.followLogs(machine)
     return { result: 'up', roundTrips, grants }
@@ -169,7 +178,7 @@ export class Launcher {
     const shared = { key, peers, cwd: process.cwd(), trust: await this.makeAuthority(topology) }
     const made = agents.map((agent, here) => {
       const share = { ...topology, machines: { names, here } }
-      return agent.step('links', { ...shared, topology: share, files: digestsFor(share) })
+      return agent.step('links', { ...shared, topology: share, files: digestsFor(this.features, share) })
     })
     await Promise.all(made)
     const probed = Promise.all(agents.map(agent => agent.step('probe', null)))
@@ -183,7 +192,7 @@ export class Launcher {
   /** @returns the files of the lab's CA by name; none if the lab needs no CA */
   private async makeAuthority(topology: Topology): Promise<Record<string, string>> {
     const { trust } = this.directory
-    await labCertifier()?.beforeMachines(topology, this.directory)
+    await labCertifier(this.features)?.beforeMachines(this.features, topology, this.directory)
     const names = existsSync(trust) ? readdirSync(trust) : []
     return Object.fromEntries(names.map(name => [name, readFileSync(join(trust, name), 'utf8')]))
   }

@@ -1,6 +1,7 @@
 /** Checks that a machine has the same code as the one that starts the lab. Other code would give other results. */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import { moduleFilesOf } from '../file/module-files.ts'
@@ -23,8 +24,8 @@ export const digestsOf = (paths: readonly string[]): FileDigests =>
   Object.fromEntries(paths.map(path => [path, digestOf(path)]))
 
 /** @param share - the topology of one machine */
-export const digestsFor = (share: Topology): FileDigests =>
-  digestsOf([compiledFile('chunks'), ...moduleFilesOf(share)])
+export const digestsFor = (features: Features, share: Topology): FileDigests =>
+  digestsOf([compiledFile('chunks'), ...moduleFilesOf(features, share)])
 
 /** @throws StackError `ERR_BAD_CONFIG` for the first file that is missing or different here */
 export function checkDigests(wanted: FileDigests): void {

@@ -107,7 +107,8 @@ export function faultState(lab: RunningLab): FaultState {
 export const updatePortFaults = (lab: RunningLab): void => writePortFaults(lab, () => faultState(lab))
 
 const isForOtherMachine = (lab: RunningLab, { action, targets }: LabEvent): boolean =>
-  rulesOf(action).targets[0] === 'node' && !isHere(lab.topology, lab.node(targets[0] ?? '').name)
+  rulesOf(lab.features, action).targets[0] === 'node' &&
+  !isHere(lab.topology, lab.node(targets[0] ?? '').name)
 
 const isStart = ({ action }: LabEvent): boolean => action === 'start' || action === 'restart'
 

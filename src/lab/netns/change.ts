@@ -67,13 +67,14 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const mustMove = (node: LabNode): boolean =>
     sharedLives.has(node.name) &&
     runs(node) &&
-    !sharesProcess(topology, node, configOf({ ...lab.place, topology }, node))
+    !sharesProcess(lab.features, topology, node, configOf({ ...lab.place, topology }, node))
   const goesOn = (node: LabNode): boolean => {
     if (!difference.stay.has(spaceOf(node.name))) return false
     if (node.kind === 'linux') return true
     if (mustMove(node)) return false
     return (
-      isDeepStrictEqual(started.get(node.name), nodeStart(node)) && (runs(node) || stopped.has(node.name))
+      isDeepStrictEqual(started.get(node.name), nodeStart(lab.features, node)) &&
+      (runs(node) || stopped.has(node.name))
     )
   }
   const known = new Set([
@@ -114,7 +115,7 @@ export async function changeLab(
   await changeImpairments(lab, topology, plan, say)
   lab.directory.writeTopology(topology)
   await makePieces(lab.site, journal, plan.difference.missing, options)
-  const after = new RunningLab(topology.name, shim, state)
+  const after = new RunningLab(lab.features, topology.name, shim, state)
   setFlowHashes(lab.site, topology, say, node => !stays(node))
   const hosts = topology.nodes.filter(({ kind }) => kind === 'linux')
   for (const node of hosts)
@@ -125,7 +126,7 @@ export async function changeLab(
   await updateCable(after)
   updatePortFaults(after)
   await updateRunning(after, plan, journal, signal)
-  const place = { ...after.place, topology: asImpairedNow(topology, after.summary()) }
+  const place = { ...after.place, topology: asImpairedNow(lab.features, topology, after.summary()) }
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
   const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
@@ -162,7 +163,7 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
   const { difference, gone, starting, summary } = plan
   const stop = (name: string): Promise<void> | undefined => {
     const as = summary.started.get(name)
-    return lifeControl(lab, name)?.stop(PATIENCE_MS + (as === undefined ? 0 : graceMsOf(as)))
+    return lifeControl(lab, name)?.stop(PATIENCE_MS + (as === undefined ? 0 : graceMsOf(lab.features, as)))
   }
   // A command killed while starting a node may not have recorded its process.
   const unknown = starting.filter(({ name }) => lifeOf(summary, name) === null)
@@ -243,7 +244,7 @@ async function updateRunning(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const summary = lab.summary()
-  const place = { ...lab.place, topology: asImpairedNow(lab.topology, summary) }
+  const place = { ...lab.place, topology: asImpairedNow(lab.features, lab.topology, summary) }
   for (const node of running) {
     await giveWay(signal)
     // Its new links have new addresses.

@@ -1,7 +1,8 @@
 /** Makes `lab up` wait for services that are of use only some time after their node answers. */
 
 import { ControlClient } from '../../node/control/client.ts'
-import { labPlugins } from '../plugin.ts'
+import type { Features } from '../../node/features.ts'
+import { labHooks } from '../plugin.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import type { LabNode } from '../topology/topology.ts'
 
@@ -9,10 +10,14 @@ import type { LabNode } from '../topology/topology.ts'
 const ANSWER_MS = 5_000
 
 /** A node that fails or is late does not delay the others. */
-export async function untilServing(directory: LabDirectory, nodes: readonly LabNode[]): Promise<void> {
+export async function untilServing(
+  features: Features,
+  directory: LabDirectory,
+  nodes: readonly LabNode[],
+): Promise<void> {
   const asked = nodes.flatMap(node => {
     const control = new ControlClient(directory.socket(node.name), ANSWER_MS)
-    return labPlugins().map(plugin => plugin.untilServing?.(node, control))
+    return labHooks(features).map(plugin => plugin.untilServing?.(node, control))
   })
   await Promise.allSettled(asked)
 }

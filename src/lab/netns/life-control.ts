@@ -40,8 +40,10 @@ export function lifeControl(lab: RunningLab, node: string): NodeLifeControl | nu
 }
 
 /** False for a node that an interrupted change has dropped from the topology. */
-const isSupervised = ({ topology }: RunningLab, node: string): boolean =>
-  topology.nodes.some(one => one.name === node && supervisorOf(pluginKeysOf(one)) !== undefined)
+const isSupervised = ({ features, topology }: RunningLab, node: string): boolean =>
+  topology.nodes.some(
+    one => one.name === node && supervisorOf(features, pluginKeysOf(features, one)) !== undefined,
+  )
 
 function resumeProcess(record: ProcessRecord): void {
   signalProcess(record, RESUME_SIGNAL)

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { parseLab } from '../../entry/lab.ts'
 import { macBytes, macOfEnd } from '../file/end-mac.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { summarize } from '../state/journal.ts'
 import { setLink } from './link-faults.ts'
 import type { RunningLab } from './running-lab.ts'

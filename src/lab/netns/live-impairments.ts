@@ -1,5 +1,6 @@
 /** Impairments changed while a lab runs, in its stacks or in its cable process. */
 import { ControlClient } from '../../node/control/client.ts'
+import type { Features } from '../../node/features.ts'
 import { isLabImpairment } from '../../node/plumbing/needed-modules.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
@@ -35,18 +36,25 @@ const IMPAIR = 'impair'
 const BYPASS = 'bypass'
 
 /** The topology with all impairment changes made since the lab came up. */
-export function asImpairedNow(topology: Topology, summary: JournalSummary): Topology {
+export function asImpairedNow(features: Features, topology: Topology, summary: JournalSummary): Topology {
   const traffic = trafficFaults(topology, summary.faults)
-  const links = topology.links.map(link => withTraffic(topology, impairedNow(link, summary.faults), traffic))
+  const links = topology.links.map(link =>
+    withTraffic(features, topology, impairedNow(link, summary.faults), traffic),
+  )
   return { ...topology, links }
 }
 
 /** A stack starts with the faults of its traffic among the modules of its ends, so that no packet gets past them. */
-function withTraffic(topology: Topology, link: LabLink, faults: readonly TrafficFault[]): LabLink {
+function withTraffic(
+  features: Features,
+  topology: Topology,
+  link: LabLink,
+  faults: readonly TrafficFault[],
+): LabLink {
   if (faults.length === 0 || link.upper !== undefined) return link
   const modulesAt = { ...link.modulesAt }
   for (const { node, interface: stream } of link.ends) {
-    const modules = trafficImpairs(topology, faults, node, stream).map(impair => ({ impair }))
+    const modules = trafficImpairs(features, topology, faults, node, stream).map(impair => ({ impair }))
     if (modules.length > 0 && nodeOf(topology, node).kind !== 'linux')
       modulesAt[node] = [...modules, ...(modulesAt[node] ?? [])]
   }

@@ -59,7 +59,13 @@ async function updateStack(lab: RunningLab, node: string): Promise<void> {
 
 /** Gives one end of a running stack the faults of the journal. */
 export async function changeTrafficAt(lab: RunningLab, { node, interface: stream }: LinkEnd): Promise<void> {
-  const wanted = trafficImpairs(lab.topology, trafficFaults(lab.topology, lab.summary().faults), node, stream)
+  const wanted = trafficImpairs(
+    lab.features,
+    lab.topology,
+    trafficFaults(lab.topology, lab.summary().faults),
+    node,
+    stream,
+  )
   await updateStream(new ControlClient(lab.directory.socket(node)), stream, wanted)
 }
 

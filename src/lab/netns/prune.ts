@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Features } from '../../node/features.ts'
 import { callGuarded } from '../../stack/base/rethrow.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import type { Shim } from '../../stack/host/shim.ts'
@@ -60,7 +61,7 @@ export interface PruneOptions {
 }
 
 /** Removes the leftovers of dead and partly created labs. If one lab cannot be removed, the others still are. */
-export async function pruneLabs(options: PruneOptions): Promise<PrunedLab[]> {
+export async function pruneLabs(features: Features, options: PruneOptions): Promise<PrunedLab[]> {
   // A process that was just killed may not have ended yet, and would seem alive.
   await delay(SETTLE_MS)
   removeStaleClaims(options.state)
@@ -73,7 +74,9 @@ export async function pruneLabs(options: PruneOptions): Promise<PrunedLab[]> {
     let error = ''
     try {
       if (!spare)
-        removal = await removeLab(directory, options.shim, text => callGuarded(() => options.say?.(text)))
+        removal = await removeLab(features, directory, options.shim, text =>
+          callGuarded(() => options.say?.(text)),
+        )
     } catch (cause) {
       error = (cause as Error).message
     }

@@ -1,6 +1,7 @@
 /** Applies a changed file to a lab that is up. Unchanged parts keep running meanwhile, with their connections. */
 
 import { isDeepStrictEqual } from 'node:util'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { checkModuleFiles } from '../file/module-files.ts'
 import { LabJournal, readSummary } from '../state/journal.ts'
@@ -37,29 +38,30 @@ import { forThisKernel } from './without-ipv6.ts'
  * @throws StackError `ERR_BUSY` if another command is changing the lab or a node is paused, and as {@link bringUp}
  */
 export async function reconfigure(
+  features: Features,
   asked: Topology,
   options: UpOptions,
 ): Promise<'up' | 'changed' | 'already'> {
   const { shim, state, say } = options
   const topology = withUplink(forThisKernel(asked, say), options.inUserNamespace)
-  const lab = new RunningLab(topology.name, shim, state)
+  const lab = new RunningLab(features, topology.name, shim, state)
   await refuseOldLab(lab.directory, lab.topology)
   const plan = planChange(lab, topology)
   const reason = wholeReason(lab.topology, topology, plan)
   const place = { ...lab.place, topology }
   if (reason !== null) {
     checkOpenFiles(place)
-    await checkModuleFiles(topology, topology.nodes)
+    await checkModuleFiles(features, topology, topology.nodes)
     say?.(`${reason}: the whole lab starts again, with ${namesOf(lab.topology.nodes)}`)
-    await removeLab(lab.directory, shim, say)
-    return bringUp(topology, options)
+    await removeLab(features, lab.directory, shim, say)
+    return bringUp(features, topology, options)
   }
   const isWhole =
     plan.summary.isWhole && ![cableState(lab), routerState(lab), gatewayState(lab)].includes('dead')
   if (isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
   refusePaused(lab, plan)
   checkOpenFiles(place, [...plan.summary.sharedProcesses.values()])
-  await checkModuleFiles(topology, plan.starting)
+  await checkModuleFiles(features, topology, plan.starting)
   const journal = new LabJournal(lab.directory.journal, options.onJournal)
   try {
     claimChange(lab, journal)

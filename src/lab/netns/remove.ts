@@ -1,6 +1,7 @@
 /** Removes a lab, complete or not: every object in its journal that carries the lab's mark. */
 import { realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { namespaceIdentity, netnsPath } from '../../stack/host/namespace.ts'
 import { type Shim, shimHint } from '../../stack/host/shim.ts'
@@ -52,10 +53,13 @@ function livingProcesses(
  * find the namespaces.
  */
 function nextToEnd(
+  features: Features,
   living: readonly ProcessRecord[],
   { holder, processes, started }: JournalSummary,
 ): readonly ProcessRecord[] {
-  const turns = new Map([...started].map(([node, as]) => [processes.get(node)?.pid, endingTurn(as)]))
+  const turns = new Map(
+    [...started].map(([node, as]) => [processes.get(node)?.pid, endingTurn(features, as)]),
+  )
   const inTurn = (turn: number): readonly ProcessRecord[] =>
     living.filter(({ pid }) => turns.get(pid) === turn)
   const others = living.filter(({ pid }) => pid !== holder?.pid)
@@ -66,8 +70,13 @@ function nextToEnd(
 const SHARED_NODE_MS = 100
 
 /** Returns the time between SIGTERM and SIGKILL for each process of a lab, in ms. */
-function patienceIn({ processes, started, sharedLives }: JournalSummary): (record: ProcessRecord) => number {
-  const graces = new Map([...started].map(([node, as]) => [processes.get(node)?.pid, graceMsOf(as)]))
+function patienceIn(
+  features: Features,
+  { processes, started, sharedLives }: JournalSummary,
+): (record: ProcessRecord) => number {
+  const graces = new Map(
+    [...started].map(([node, as]) => [processes.get(node)?.pid, graceMsOf(features, as)]),
+  )
   for (const { process } of sharedLives.values())
     graces.set(process.pid, (graces.get(process.pid) ?? 0) + SHARED_NODE_MS)
   return ({ pid }) => PATIENCE_MS + (graces.get(pid) ?? 0)
@@ -98,6 +107,7 @@ function namespacesThrough(
  * @throws StackError `ERR_PERMISSION` for processes or namespaces that this user may not touch; the files then stay
  */
 export async function removeLab(
+  features: Features,
   directory: LabDirectory,
   shim: Shim | null,
   say?: (text: string) => void,
@@ -119,7 +129,7 @@ export async function removeLab(
   const count = living().filter(record => !isAttendant(record)).length
   await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], say)
   if (summary.sharedLives.size > 0) announceRemoval(directory)
-  const ended = endProcesses(() => nextToEnd(living(), summary), patienceIn(summary))
+  const ended = endProcesses(() => nextToEnd(features, living(), summary), patienceIn(features, summary))
   const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {
     throw new StackError(

@@ -2,6 +2,7 @@
 
 import { dirname } from 'node:path'
 import { NoSuchLab, NoSuchNode } from '../../node/base/not-found.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
@@ -28,6 +29,7 @@ import type { LabProcessContext } from './node-process.ts'
  * handle to functions such as `labStatus` and `pauseNode`.
  */
 export class RunningLab {
+  readonly features: Features
   readonly directory: LabDirectory
   readonly topology: Topology
   readonly site: NamespaceSite
@@ -40,7 +42,8 @@ export class RunningLab {
    * @throws StackError `ERR_NOT_FOUND` if there is no such lab, `ERR_BUSY` if it is not completely up,
    * `ERR_NOT_SUPPORTED` if it runs in one process or on other machines
    */
-  constructor(name: string, shim: Shim, state?: string, mayBeComing = false) {
+  constructor(features: Features, name: string, shim: Shim, state?: string, mayBeComing = false) {
+    this.features = features
     this.directory = new LabDirectory(name, state)
     const summary = this.summary()
     const topology = this.directory.readTopology()
@@ -59,7 +62,7 @@ export class RunningLab {
 
   get place(): LabProcessContext {
     const { site, directory, topology } = this
-    return { site, directory, topology, memories: this.summary().memories }
+    return { features: this.features, site, directory, topology, memories: this.summary().memories }
   }
 
   /** The journal's current state. */

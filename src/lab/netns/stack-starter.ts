@@ -33,7 +33,9 @@ export class StackStarter {
     const { place } = this
     completeLog(place.directory, this.summary, node.name)
     const reason =
-      place.topology.shareProcesses === undefined ? undefined : ownProcessReason(place.topology, node, config)
+      place.topology.shareProcesses === undefined
+        ? undefined
+        : ownProcessReason(place.features, place.topology, node, config)
     return reason === null
       ? this.shared.start(journal, node)
       : startNode(place, journal, node, published, reason)

@@ -78,8 +78,8 @@ function adviseOnModules(
   const { topology } = place
   const files = apart.flatMap(node => {
     const config = configOf(place, node)
-    const wouldShare = sharesProcess({ ...topology, shareModules: true }, node, config)
-    return wouldShare && !sharesProcess(topology, node, config) ? moduleFilesIn(config) : []
+    const wouldShare = sharesProcess(place.features, { ...topology, shareModules: true }, node, config)
+    return wouldShare && !sharesProcess(place.features, topology, node, config) ? moduleFilesIn(config) : []
   })
   if (files.length === 0) return
   say(
@@ -101,7 +101,11 @@ export async function startNodes(
   // Commands may have changed MAC addresses, or taken interfaces down and up.
   announceOwnMacs(place, nodes)
   if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(place, namesOf(place.topology.nodes))
-  await reportIfSlow(options.say, 'services to be ready', untilServing(place.directory, nodes))
+  await reportIfSlow(
+    options.say,
+    'services to be ready',
+    untilServing(place.features, place.directory, nodes),
+  )
 }
 
 /** @returns a function that starts a stack in its turn, waits until it is healthy, and says where it runs */
@@ -130,7 +134,7 @@ function stackStarts(
     turns.take(async () => {
       signal?.throwIfAborted()
       const config = await prepareNode(place, node)
-      if (sharesProcess(place.topology, node, config))
+      if (sharesProcess(place.features, place.topology, node, config))
         return `shared ${await start(node, config, hasStarted)}`
       return await ownTurns.take(() => start(node, config, hasStarted))
     })
@@ -164,7 +168,7 @@ async function startInOrder(
     if (node.exec.length > 0 || node.host !== undefined)
       progress.begin(node.name, `the commands of ${node.name}`)
     await startHost({ place, node, signal, timeoutMs })
-    journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(place.features, node) })
     return "the kernel's stack"
   }
   const bring = async (node: LabNode, hasStarted: () => void): Promise<void> => {

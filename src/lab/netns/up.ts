@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { dirname } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { callGuarded } from '../../stack/base/rethrow.ts'
 import { counted } from '../../stack/base/text/counted.ts'
@@ -88,7 +89,11 @@ const SILENT = (): void => {}
  * @returns `already` if this exact lab is already up and nothing was done
  * @throws StackError if the host refuses an operation or a node does not come up
  */
-export async function bringUp(asked: Topology, given: Partial<UpOptions> = {}): Promise<'up' | 'already'> {
+export async function bringUp(
+  features: Features,
+  asked: Topology,
+  given: Partial<UpOptions> = {},
+): Promise<'up' | 'already'> {
   const options = withShim(asked, given)
   const topology = withUplink(forThisKernel(asked, options.say), options.inUserNamespace)
   const directory = new LabDirectory(topology.name, options.state)
@@ -102,12 +107,13 @@ export async function bringUp(asked: Topology, given: Partial<UpOptions> = {}): 
     ...owner,
     ...(options.isHeld && { isHeld: true }),
   }
-  while (!directory.claim(first, owner)) if (await alreadyUp(directory, topology, options)) return 'already'
+  while (!directory.claim(first, owner))
+    if (await alreadyUp(features, directory, topology, options)) return 'already'
   forgetEnd(directory)
   const journal = new LabJournal(directory.journal, options.onJournal)
   try {
     options.onJournal?.(first)
-    await makeLab({ directory, journal, id, topology }, options)
+    await makeLab(features, { directory, journal, id, topology }, options)
     options.signal?.throwIfAborted()
     journal.write({ kind: 'up' })
     return 'up'
@@ -116,7 +122,7 @@ export async function bringUp(asked: Topology, given: Partial<UpOptions> = {}): 
     // `say` may be the cause of the failure, and must not prevent the rollback too.
     const say = (text: string): void => callGuarded(() => options.say?.(text))
     say('rolling back')
-    await removeLab(directory, options.shim, say)
+    await removeLab(features, directory, options.shim, say)
     throw failure
   } finally {
     journal.close()
@@ -129,6 +135,7 @@ export async function bringUp(asked: Topology, given: Partial<UpOptions> = {}): 
  * @returns true if this same lab is already up
  */
 export async function alreadyUp(
+  features: Features,
   directory: LabDirectory,
   topology: Topology,
   options: { readonly shim: Shim | null; readonly say?: (text: string) => void },
@@ -137,12 +144,12 @@ export async function alreadyUp(
   const running = directory.readTopology()
   if (summary.up && isSpread(running) && !isAlive(summary.owner!)) {
     options.say?.(`removing what is left of an earlier ${topology.name} that has lost its launcher`)
-    await removeLab(directory, options.shim, options.say)
+    await removeLab(features, directory, options.shim, options.say)
     return false
   }
   if (summary.up && isOrphaned(summary)) {
     options.say?.(`removing an earlier ${topology.name} whose program has died`)
-    await removeLab(directory, options.shim, options.say)
+    await removeLab(features, directory, options.shim, options.say)
     return false
   }
   if (!summary.up) {
@@ -153,7 +160,7 @@ export async function alreadyUp(
       )
     }
     options.say?.(`removing what is left of an earlier ${topology.name} that did not come up`)
-    await removeLab(directory, options.shim, options.say)
+    await removeLab(features, directory, options.shim, options.say)
     return false
   }
   await refuseOldLab(directory, running)
@@ -196,7 +203,11 @@ interface Work {
   readonly topology: Topology
 }
 
-async function makeLab({ directory, journal, id, topology }: Work, options: UpOptions): Promise<void> {
+async function makeLab(
+  features: Features,
+  { directory, journal, id, topology }: Work,
+  options: UpOptions,
+): Promise<void> {
   const { signal } = options
   const { say = SILENT, warn = say } = options
   const mark = labMark(topology.name, id)
@@ -209,7 +220,7 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   if (inUserNamespace) startHolder(journal, mark)
   startTrimmer(directory, mark)
   const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
-  startSharedEarly({ site, directory, topology, memories: new Map() }, journal)
+  startSharedEarly({ features, site, directory, topology, memories: new Map() }, journal)
   await makePieces(site, journal, pieces, options)
   const nodes = nodesHere(topology)
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)
@@ -217,8 +228,8 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
   say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
   const { memories } = readSummary(directory.journal)
-  const place: LabProcessContext = { site, directory, topology, memories }
-  const lab = new RunningLab(topology.name, options.shim, options.state, true)
+  const place: LabProcessContext = { features, site, directory, topology, memories }
+  const lab = new RunningLab(features, topology.name, options.shim, options.state, true)
   await makeUplink(lab, warn)
   await updateCable(lab)
   writePortFaults(lab, () => ({ links: topology.links, cuts: [], partition: null, nodes: {} }))

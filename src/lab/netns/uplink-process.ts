@@ -2,6 +2,7 @@
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ControlPort } from '../../node/control/control.ts'
+import type { Features } from '../../node/features.ts'
 import { startGuestNode } from '../../node/gateway/network/guest-node.ts'
 import { addressIn } from '../../stack/host/guest/subnets.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
@@ -9,7 +10,12 @@ import { loadShim } from '../../stack/host/shim.ts'
 
 const POLL_MS = 10
 
-export async function runUplink(path: string, control: string, subnet: string): Promise<void> {
+export async function runUplink(
+  features: Features,
+  path: string,
+  control: string,
+  subnet: string,
+): Promise<void> {
   const shim = loadShim()
   const socket = orThrow(shim.unixConnect(path), 'reach the command that starts the lab')
   let descriptor: number
@@ -19,6 +25,7 @@ export async function runUplink(path: string, control: string, subnet: string): 
   } while (descriptor === -constants.errno.EAGAIN)
   orThrow(descriptor, "receive the uplink's device")
   const { node } = await startGuestNode(
+    features,
     { descriptor },
     { addresses: [addressIn(subnet, 1)], guestAddresses: [addressIn(subnet, 2)] },
   )

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { differenceOf, type LabPiece, pieceKey } from '../file/pieces.ts'
 import { piecesOf } from './wanted-pieces.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { routesOf } from '../file/routes/routes.ts'
 import { withoutIpv6 } from './without-ipv6.ts'
 

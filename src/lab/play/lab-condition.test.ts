@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
+import { parseLab } from '../../entry/lab.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { deviationText, goneVerdict } from '../../stack/base/verdict-rules.ts'
 import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
-import { parseLab } from '../file/lab-file.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { conditionDeviations } from './lab-condition.ts'
 

@@ -1,5 +1,6 @@
 /** Plays the events of a lab file in real time. */
 
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
@@ -54,7 +55,8 @@ export interface PlayedReports extends WorkloadReports {
 
 const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
 
-const isPlayable = ({ action }: LabEvent, { mode }: Topology): boolean => canPlay(action, mode)
+const isPlayable = (features: Features, { action }: LabEvent, { mode }: Topology): boolean =>
+  canPlay(features, action, mode)
 
 function obstacleOf(event: LabEvent, topology: Topology): string | null {
   if (!isWorkload(event)) return null
@@ -70,12 +72,12 @@ function obstacleOf(event: LabEvent, topology: Topology): string | null {
  * Picks the events that the lab's mode can play. There are others only if the lab accepts that.
  * @throws StackError `ERR_NOT_SUPPORTED` for an event that it cannot play, or as {@link refuseIgnored}
  */
-export function playableEvents(topology: Topology): LabEvent[] {
+export function playableEvents(features: Features, topology: Topology): LabEvent[] {
   refuseIgnored(topology, true)
   return (topology.events ?? []).filter(event => {
-    const isRefused = !isPlayable(event, topology) && !acceptsIgnored(topology)
+    const isRefused = !isPlayable(features, event, topology) && !acceptsIgnored(topology)
     const obstacle = isRefused ? 'it needs --mode sim' : obstacleOf(event, topology)
-    if (obstacle === null) return isPlayable(event, topology)
+    if (obstacle === null) return isPlayable(features, event, topology)
     const words = `"at ${event.atMs / 1_000}s: ${shown(event)}"`
     throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
   })
@@ -86,12 +88,13 @@ export function playableEvents(topology: Topology): LabEvent[] {
  * @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed, `ERR_DEVIATION` for other failures
  */
 export async function playEvents(
+  features: Features,
   topology: Topology,
   lab: PlayedLab,
   say: (text: string) => void,
   signal: AbortSignal,
 ): Promise<PlayedReports> {
-  const due = playableEvents(topology)
+  const due = playableEvents(features, topology)
   const noted = new Deviations(Date.now)
   const skip = (event: LabEvent, why: string): void =>
     noted.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
@@ -117,6 +120,7 @@ export async function playEvents(
     return goesOn()
   }
   const workloads = new Workloads({
+    features,
     topology,
     running: lab.running,
     clock,
@@ -128,7 +132,7 @@ export async function playEvents(
     say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
       await workloads.play(event, () => apply(event))
-      due.push(...endingEvents(event, topology))
+      due.push(...endingEvents(features, event, topology))
     } catch (error) {
       if (error instanceof StackError) {
         say(error.message)

@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Features } from '../../node/features.ts'
 import type { NoteDeviation, NoteStall } from '../../node/flows/channel-client.ts'
 import { eventText } from '../file/events/events.ts'
 import { planOf } from '../file/events/workload-plan.ts'
@@ -34,6 +35,7 @@ const CONNECT_MS = 5_000
 const INTERRUPTED = 'it was interrupted'
 
 export interface FlowPlayContext {
+  readonly features: Features
   readonly topology: Topology
   /** Null for a lab in this process. */
   readonly running: RunningLab | null
@@ -60,6 +62,7 @@ export class PlayedFlows {
     this.iperf3 = new PlayedIperf(topology, running, this.over.signal)
     setMaxListeners(0, this.over.signal)
     this.played = new PlayedWorkloads({
+      features: place.features,
       ...{ topology, flowNames, signal: this.over.signal },
       period: links.period,
       readLinks: () => links.peek(),

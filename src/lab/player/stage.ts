@@ -1,4 +1,6 @@
 /** The view that players and events have of a lab in one process. */
+
+import type { Features } from '../../node/features.ts'
 import type { Node } from '../../node/node.ts'
 import type { Random } from '../../stack/base/prng.ts'
 import type { Topology } from '../topology/topology.ts'
@@ -36,6 +38,7 @@ export interface StoredFiles {
 }
 
 export interface SimStage {
+  readonly features: Features
   readonly topology: Topology
   readonly world: StageWorld
   /** Available once the nodes have started. */

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { World } from '../../entry/sim.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import type { DiskFault, DiskOperation, VirtualDisk } from './disk.ts'
 import { Platter } from './platter.ts'
-import { World } from './world.ts'
 
 const host = mkdtempSync(join(tmpdir(), 'putnext-disk-'))
 afterAll(() => rmSync(host, { recursive: true }))

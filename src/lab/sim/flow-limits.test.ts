@@ -1,7 +1,8 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { planOf } from '../file/events/workload-plan.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { workloadLine } from '../flows/lines.ts'
 import { heldOnAverage } from '../flows/unsampled-buffers.ts'
 import { simulateLab } from './lab.ts'
@@ -9,7 +10,7 @@ import { simulateLab } from './lab.ts'
 function play(impair: string, events: string[], nodes = 'a: , b: ', mtu = 1_500) {
   const links = `links: [{endpoints: [a, b], mtu: ${mtu}, impair: {${impair}}}]`
   const text = `version: 1\nname: x\nexpect: [cap]\nnodes: {${nodes}}\n${links}\nevents:\n${events.map(one => `  - ${one}\n`).join('')}`
-  return simulateLab(parseLab('f', text, { mode: 'sim' }))
+  return simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }))
 }
 
 describe('lab/flows: what limited a flow', () => {
@@ -35,7 +36,7 @@ describe('lab/flows: what limited a flow', () => {
   ])('is %s for the members of a segment with %s', async (cause, options) => {
     const text = `{version: 1, name: x, nodes: {a1: , a2: , a3: , b: }, events: [at 0s: flows a1..3 b ${options}],
       links: [{segment: s, members: [a1, a2, a3, b], impair: {rate: 3mbit, delay: 5ms}}]}`
-    const { flows } = await simulateLab(parseLab('f', text, { mode: 'sim' }))
+    const { flows } = await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }))
     expect(flows[0]!.limits).toEqual([{ cause, flows: 3 }])
   })
 

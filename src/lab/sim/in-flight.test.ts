@@ -1,10 +1,11 @@
 // @module-tag long
 import { expect, it } from 'vitest'
+import { startSimulation } from '../../../test/support/sim/simulation.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
+import { startLab } from '../../entry/sim.ts'
 import { createSocket } from '../../stack/socket/index.ts'
 import { readEvent } from '../file/events/events.ts'
-import { parseLab } from '../file/lab-file.ts'
-import { Simulation } from './lab.ts'
-import { startLab } from './start-lab.ts'
 
 const DELAY = 'delay: 100ms'
 /** A packet takes 50 ms. */
@@ -27,8 +28,10 @@ it.each([
 ])('packets on a link with %s, after "%s", arrive at %j ms', async (impair, faults, expected) => {
   const text = `version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
   const topology = parseLab('f', text, { mode: 'sim' })
-  const events = faults.split('; ').map((what, at) => readEvent(`at ${10 * (at + 1)}ms`, what, topology))
-  const simulation = await Simulation.start({ ...topology, events }, { say() {}, isSilent: true })
+  const events = faults
+    .split('; ')
+    .map((what, at) => readEvent(FEATURES, `at ${10 * (at + 1)}ms`, what, topology))
+  const simulation = await startSimulation({ ...topology, events }, { say() {}, isSilent: true })
   const { world } = simulation
   const times: number[] = []
   createSocket(world.node('b'), 'udp4', () => times.push(world.nowMs)).bind(7_000)

@@ -1,11 +1,11 @@
 /** Both sides of iperf's protocol count the same span of time. */
 import { expect, it } from 'vitest'
+import { startSimulation } from '../../../test/support/sim/simulation.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { runClient } from '../../node/services/iperf/client.ts'
 import type { EndLine, IperfLine } from '../../node/services/iperf/lines.ts'
 import { readParameters } from '../../node/services/iperf/parameters.ts'
 import { TcpNetwork } from '../../node/services/iperf/tcp-network.ts'
-import { parseLab } from '../file/lab-file.ts'
-import { Simulation } from './lab.ts'
 
 const LAB = `version: 1
 name: x
@@ -13,7 +13,9 @@ nodes: { a: , b: { services: [iperf] } }
 links: [{ endpoints: [a, b], impair: { delay: 25ms } }]`
 
 it.each(['udp', 'tcp'])('a reversed test over %s keeps its rate at both ends', async protocol => {
-  const simulation = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {} })
+  const simulation = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+    say: () => {},
+  })
   const read = readParameters({ [protocol]: true, reverse: true, time: 1, len: 1_000, bandwidth: 1e6 })
   if (read.kind === 'refused') throw new Error(read.reason)
   const network = new TcpNetwork(simulation.lab.node('a').runtime)

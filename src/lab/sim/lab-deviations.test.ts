@@ -1,10 +1,10 @@
 // @module-tag long
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { type Simulation, startSimulation } from '../../../test/support/sim/simulation.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { textReply, WebServer } from '../../node/services/http1/server.ts'
 import { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
-import { parseLab } from '../file/lab-file.ts'
-import { Simulation } from './lab.ts'
 
 /** Ends a simulation, which must fail if and only if it has deviations. */
 async function endedDeviations(simulation: Simulation): Promise<string[]> {
@@ -21,7 +21,7 @@ async function endedDeviations(simulation: Simulation): Promise<string[]> {
 async function deviationsOf(events: readonly string[], seconds: number): Promise<string[]> {
   const text = `{version: 1, name: lab, nodes: {a: {}, r: {}, b: {}}, links: [a -- r, r -- b],
     events: [${events.map(event => `{${event}}`).join(', ')}]}`
-  const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), {
+  const simulation = await startSimulation(parseLab('lab', text, { mode: 'sim' }), {
     say() {},
     isSilent: true,
   })
@@ -44,7 +44,7 @@ it("prints a module's warning that is no deviation", async () => {
   const lab = parseLab('lab', '{version: 1, name: lab, nodes: {a: {}, b: {}}, links: [a -- b]}', {
     mode: 'sim',
   })
-  const simulation = await Simulation.start(lab, { say: text => said.push(text) })
+  const simulation = await startSimulation(lab, { say: text => said.push(text) })
   simulation.lab.node('a').runtime.event('warn', 'module.leak', 'mine holds 9 messages')
   await simulation.end()
   expect(said).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
@@ -52,7 +52,9 @@ it("prints a module's warning that is no deviation", async () => {
 
 it("reports the connections that a service's HTTP server has no room for", async () => {
   const text = "{version: 1, name: lab, nodes: {a: {}, b: {addresses: ['10.0.2.2/24']}}, links: [a -- b]}"
-  const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), { say() {} })
+  const simulation = await startSimulation(parseLab('lab', text, { mode: 'sim' }), {
+    say() {},
+  })
   const [a, b] = [simulation.lab.node('a').runtime, simulation.lab.node('b').runtime]
   const server = new WebServer(b, { port: 80, service: null }, null, () => textReply(200, 'ok'))
   const clients = Array.from({ length: 66 }, () =>
@@ -71,7 +73,7 @@ it('reports each counter of a limit that the parts of a lab make, also after the
   const text = `{version: 1, name: lab, ethernet: true, expect: [memory, overrun, cap, skipped],
     links: [{endpoints: [a, b], impair: {rate: 1mbit}}],
     nodes: {a: {filter: 'table inet t {}'}, b: {}}}`
-  const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), {
+  const simulation = await startSimulation(parseLab('lab', text, { mode: 'sim' }), {
     say() {},
     isSilent: true,
   })
@@ -97,7 +99,7 @@ it('reports each counter of a limit that the parts of a lab make, also after the
 
 async function deviationsOfLab(keys: string): Promise<string[]> {
   const lab = parseLab('lab', `{version: 1, name: lab, ${keys}}`, { mode: 'sim' })
-  const simulation = await Simulation.start(lab, { say() {}, isSilent: true })
+  const simulation = await startSimulation(lab, { say() {}, isSilent: true })
   await simulation.runToEnd()
   return await endedDeviations(simulation)
 }

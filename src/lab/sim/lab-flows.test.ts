@@ -1,7 +1,8 @@
 // @module-tag long
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { workloadLine } from '../flows/lines.ts'
 import { simulateLab } from './lab.ts'
 
@@ -10,7 +11,7 @@ function play(impair: string, events: string[], more = 'nodes: {a: , b: }', seco
   const lab = parseLab('f', `${text}events:\n${events.map(event => `  - ${event}\n`).join('')}`, {
     mode: 'sim',
   })
-  return simulateLab(lab, seconds === undefined ? {} : { seconds })
+  return simulateLab(FEATURES, lab, seconds === undefined ? {} : { seconds })
 }
 
 describe('lab/flows: flows with a size', () => {
@@ -164,7 +165,7 @@ name: x
 nodes: {a: {addresses: ['${a}']}, b: {addresses: ['${b}']}}
 links: [{endpoints: [a, b], mtu: ${mtu}, impair: {delay: 50ms, reorder: 20%}}]
 events: [at 3s: flows a b udp=yes rate=20mbit datagram=65507 for=500ms]`
-      const [report] = (await simulateLab(parseLab('f', lab, { mode: 'sim' }))).flows
+      const [report] = (await simulateLab(FEATURES, parseLab('f', lab, { mode: 'sim' }))).flows
       expect(report).toMatchObject({ lostPercent: 0, received: 20 * 65_507 })
     },
   )

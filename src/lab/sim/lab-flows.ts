@@ -44,7 +44,7 @@ export class LabFlows extends Player<WholeStage> {
   private reports: ReportsOfFlows = { iperf: [], flows: [], total: null }
 
   override async prepare(): Promise<void> {
-    const message = (await unknownNames(this.stage.topology)).find(Boolean)
+    const message = (await unknownNames(this.stage.features, this.stage.topology)).find(Boolean)
     if (message) throw new StackError('ERR_BAD_CONFIG', message)
     this.openAhead(this.stage.topology.events ?? [])
   }
@@ -61,6 +61,7 @@ export class LabFlows extends Player<WholeStage> {
   private workloadStage(): WorkloadStage {
     const { stage, world } = this
     return {
+      features: this.stage.features,
       get topology() {
         return stage.topology
       },

@@ -1,7 +1,8 @@
 // @module-tag long
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { datagramFigures } from '../flows/iperf-plan.ts'
 import { simulateLab } from './lab.ts'
 
@@ -10,7 +11,7 @@ const LAB = 'version: 1\nname: x\nnodes: {a: , b: {services: [iperf]}}\nlinks: [
 it('lab/iperf: a sender keeps its rate, and a rate that is none is refused', async () => {
   const withRate = (rate: string) =>
     parseLab('f', `${LAB}events: [at 0s: iperf a b rate=${rate}]`, { mode: 'sim' })
-  const { iperf } = await simulateLab(withRate('1Mbps'), { seconds: 2 })
+  const { iperf } = await simulateLab(FEATURES, withRate('1Mbps'), { seconds: 2 })
   expect(iperf[0]!.bitsPerSecond! / 1e6).toBeCloseTo(1, 1)
   for (const rate of ['fast', '0mbit']) expect(() => withRate(rate)).toThrow(/f:5:\d+.*is not a rate/)
 })
@@ -19,7 +20,7 @@ it('lab/iperf: a sender keeps its rate, and a rate that is none is refused', asy
 function play(impair: string, events: string[], more = 'nodes: {a: , b: }', seconds?: number) {
   const text = `version: 1\nname: x\n${more}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
   const lab = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
-  return simulateLab(lab, seconds === undefined ? {} : { seconds })
+  return simulateLab(FEATURES, lab, seconds === undefined ? {} : { seconds })
 }
 
 it('lab/iperf: flows to one node keep their own protocol, window and name', async () => {

@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { exponential } from '../../node/flows/schedule.ts'
 import { Prng, seedOf } from '../../stack/base/prng.ts'
 import { planOf } from '../file/events/workload-plan.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { LINK_LINES_MAX, linkLines } from '../flows/link-sums.ts'
 import { MeasuredPeriod } from '../flows/measured-period.ts'
 import { simulateLab } from './lab.ts'
@@ -16,7 +17,7 @@ const labOf = (links: string, ...events: string[]) => {
   const text = `version: 1\nname: x\nnodes: {a: , b: , c: }\nlinks: [${links}]\nevents:${list}`
   return parseLab('f', text, { mode: 'sim' })
 }
-const simulate = (links: string, ...events: string[]) => simulateLab(labOf(links, ...events))
+const simulate = (links: string, ...events: string[]) => simulateLab(FEATURES, labOf(links, ...events))
 const pair = (impair: string): string => `{endpoints: [a, b], impair: {${impair}}}`
 /** A datagram is a packet of 1,000 bytes, which takes 10 ms at 800 kbit/s. */
 const datagrams = (perSecond: number, more: string, ends = 'a b'): string =>
@@ -44,7 +45,7 @@ describe('sim/lab-links', () => {
         sumUs += freeUs - 1_000 - Math.round(atUs)
       }
     }
-    expect((await simulateLab(lab)).links[0]!.queueDelay.meanMs).toBeCloseTo(meanWaitMs(10), 6)
+    expect((await simulateLab(FEATURES, lab)).links[0]!.queueDelay.meanMs).toBeCloseTo(meanWaitMs(10), 6)
     expect(Math.abs(meanWaitMs(2_000) / 4.5 - 1)).toBeLessThan(0.05)
   })
 
@@ -135,7 +136,7 @@ describe('sim/lab-links', () => {
   it('counts segments and marks of TCP, and ends with the last byte', async () => {
     const text = `{version: 1, name: x, defaults: {node: {tcp: {ecn: 2}}}, nodes: {a: , b: },
       links: [${pair('rate: 4mbit, delay: 10ms, queue: fq_codel, ecn: true')}], events: [at 1s: flows a b size=1MiB]}`
-    const { links, flows } = await simulateLab(parseLab('f', text, { mode: 'sim' }))
+    const { links, flows } = await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }))
     const { seconds, packets, marks, drops, usePercent } = links[0]!
     expect(seconds * 1_000).toBeCloseTo(flows[0]!.completion!.maxMs!, 2)
     expect(packets - 2 ** 20 / 1_448).toSatisfy((more: number) => more > 0 && more < 6)

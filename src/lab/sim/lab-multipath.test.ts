@@ -1,6 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { equalPathsNote } from '../file/routes/equal-paths.ts'
 import { routesOf } from '../file/routes/routes.ts'
 import { nodeOf, type Topology } from '../topology/topology.ts'
@@ -17,7 +18,7 @@ const SHARED = `multipath: true\n${SPINES}`
 /** @returns the rate of 64 flows, as a share of what four paths carry */
 async function share(text: string, pair = 'a b', seed = 1, ...events: string[]): Promise<number> {
   const all = [...events, `at 1s: flows ${pair} count=64 for=3s`]
-  const { flows } = await simulateLab(lab(`${text}\nevents: [${all}]`, seed), { seconds: 5 })
+  const { flows } = await simulateLab(FEATURES, lab(`${text}\nevents: [${all}]`, seed), { seconds: 5 })
   return flows[0]!.bitsPerSecond! / 4e6
 }
 
@@ -58,7 +59,10 @@ describe('a lab with multipath', () => {
 nodes: {a: , s1..2: , r: , b: }
 links: [a -- s1..2, s1 -- r, {endpoints: [s2, r], mtu: 1300}, r -- b]
 events: [at 0s: flows a b udp=yes rate=${1248 * 8}bit for=1s]`
-    expect((await simulateLab(lab(text))).flows[0]).toMatchObject({ received: 1248, lostPercent: 0 })
+    expect((await simulateLab(FEATURES, lab(text))).flows[0]).toMatchObject({
+      received: 1248,
+      lostPercent: 0,
+    })
   })
 
   it.each(['size=100', 'size=100 connections=16', 'udp=yes rate=8kbit datagram=100 for=1s'])(
@@ -68,6 +72,7 @@ events: [at 0s: flows a b udp=yes rate=${1248 * 8}bit for=1s]`
         // These flows cross no spine, but they draw on the host's choice of ports.
         const before = `at 0s: flows a l count=${count} udp=yes rate=8kbit for=10ms, at 0s: flows a l count=${count} size=8`
         const { links } = await simulateLab(
+          FEATURES,
           lab(`${SHARED}\nevents: [${before}, at 3s: flows a b count=16 ${options}]`),
         )
         return links.flatMap(({ from, to, packets }) => (from === 'l' && to !== 'a' ? packets : []))

@@ -1,6 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { simulateLab } from './lab.ts'
 
 const SHORTEST = 'routing: { mode: shortest, delay: 2s }'
@@ -9,7 +10,9 @@ const RING = 'nodes: {a: , b: , c: , d: }\nlinks: [{endpoints: [a, d], cost: 5},
 /** @returns how many of a's pings to c, one a second, were lost */
 async function lost(text: string, ...events: string[]): Promise<number> {
   const file = `version: 1\nname: x\n${text}\nevents: [${['at 2500ms: ping a c', ...events].join(', ')}]`
-  const { traffic } = await simulateLab(parseLab('f', file, { mode: 'sim' }), { seconds: 30 })
+  const { traffic } = await simulateLab(FEATURES, parseLab('f', file, { mode: 'sim' }), {
+    seconds: 30,
+  })
   return traffic[0]!.sent - traffic[0]!.answered
 }
 

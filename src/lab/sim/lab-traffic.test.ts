@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
-import { Simulation, simulateLab } from './lab.ts'
+import { startSimulation } from '../../../test/support/sim/simulation.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
+import { simulateLab } from './lab.ts'
 import { trafficLine } from './lab-traffic.ts'
 
 it('pings beyond what a node lets wait count as unanswered, and the lab goes on', async () => {
@@ -13,7 +15,7 @@ events:
   - at 0s: ping a b every=1ms
   - at 0s: ping a b every=1ms
 `
-  const simulation = await Simulation.start(parseLab('far.yaml', text), { say() {} })
+  const simulation = await startSimulation(parseLab('far.yaml', text), { say() {} })
   await simulation.runTo(700)
   const [first] = (await simulation.end()).traffic
   expect(first!.answered).toBeGreaterThan(0)
@@ -36,7 +38,7 @@ events:
   - at 11s: ping a b timeout=2s
   - at 11s: ping a c
 `
-  const [steps, hasty, patient, lost] = (await simulateLab(parseLab('steps.yaml', text))).traffic
+  const [steps, hasty, patient, lost] = (await simulateLab(FEATURES, parseLab('steps.yaml', text))).traffic
   expect(steps).toMatchObject({ name: 'steps', sent: 100, minMs: 2, p50Ms: 2, p90Ms: 4, p99Ms: 6, maxMs: 8 })
   expect(hasty).toMatchObject({ answered: 0, late: hasty!.sent, p50Ms: 1_200, failed: null })
   expect(lost).toMatchObject({ answered: 0, late: 0, meanMs: null, p50Ms: null, maxMs: null, failed: null })
@@ -54,7 +56,7 @@ events:
   - at 0s: ping c a for=1s
   - at 0s: ping a b timeout=10s for=1500ms
 `
-  const { seconds, traffic } = await simulateLab(parseLab('late.yaml', text))
+  const { seconds, traffic } = await simulateLab(FEATURES, parseLab('late.yaml', text))
   expect(seconds).toBe(9.5)
   expect(traffic).toMatchObject([
     { sent: 0, failed: expect.stringContaining('c did not run') },
@@ -74,7 +76,7 @@ events:
   - at 950ms: impair a--b delay=1500ms
   - at 1950ms: cut a--c
 `
-  const [slow, cut] = (await simulateLab(parseLab('bloat.yaml', text), { seconds: 4 })).traffic
+  const [slow, cut] = (await simulateLab(FEATURES, parseLab('bloat.yaml', text), { seconds: 4 })).traffic
   expect(slow).toMatchObject({ sent: 40, answered: 10, late: 30, p50Ms: 3_000 })
   expect(trafficLine(slow!).text).toContain('10 of 40 answered in time, and 30 after the timeout of 1 s')
   expect(cut).toMatchObject({ sent: 40, answered: 20, late: 0 })

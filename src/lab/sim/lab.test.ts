@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { ETHERNET_LAB } from '../../../test/support/lab/ethernet-lab.ts'
-import { parseLab } from '../file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { withSite } from '../inproc/inproc-foreground.ts'
 import { askLab } from '../inproc/lab-client.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
@@ -13,19 +14,23 @@ import { simulateLab } from './lab.ts'
 describe('sim/lab', () => {
   it('switches carry frames: neighbours in one subnet reach each other while their switch is there', async () => {
     const events = 'expect: [ignored]\nevents: [{ at 10s: kill s1 for=5s }]'
-    const report = await simulateLab(parseLab('f', `${ETHERNET_LAB}${events}\n`, { mode: 'sim' }))
+    const report = await simulateLab(FEATURES, parseLab('f', `${ETHERNET_LAB}${events}\n`, { mode: 'sim' }))
     const pings = report.traffic.filter(({ kind }) => kind === 'ping')
     const cutOff = pings.filter(({ sent, answered }) => sent - answered === 5)
     expect(cutOff.map(({ from, to }) => `${from} ${to}`).join()).toBe(
       'a b,a r,a host,b a,b r,b host,r a,r b,host a,host b',
     )
     expect(pings.filter(({ sent, answered }) => sent === answered)).toHaveLength(pings.length - cutOff.length)
-    expect(await simulateLab(parseLab('f', `${ETHERNET_LAB}${events}\n`, { mode: 'sim' }))).toEqual(report)
+    expect(await simulateLab(FEATURES, parseLab('f', `${ETHERNET_LAB}${events}\n`, { mode: 'sim' }))).toEqual(
+      report,
+    )
   })
 
   it('without events all neighbours ping each other', async () => {
     const text = 'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [a -- b]\n'
-    const { traffic } = await simulateLab(parseLab('f', text, { mode: 'sim' }), { seconds: 3 })
+    const { traffic } = await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }), {
+      seconds: 3,
+    })
     expect(traffic.filter(({ kind }) => kind === 'ping')).toMatchObject([
       { from: 'a', sent: 4, answered: 4 },
       { from: 'b', sent: 4, answered: 4 },
@@ -36,7 +41,7 @@ describe('sim/lab', () => {
     const run = (impair: string) => {
       const text = `version: 1\nname: x\nexpect: [cap]\nnodes: {a: , b: {services: {iperf: {port: 5000}}}}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
       const events = ['at 0s: iperf a b for=2s', 'at 1s: iperf a b']
-      return simulateLab(parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' }))
+      return simulateLab(FEATURES, parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' }))
     }
     const free = await run('')
     expect(free.iperf).toMatchObject([
@@ -64,7 +69,7 @@ describe('sim/lab', () => {
     const links = 'links: [{endpoints: [a, b], impair: {rate: 10mbit}}]'
     const text = `version: 1\nname: x\nnodes: {a: , b: {services: [iperf]}}\n${links}\n`
     const topology = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
-    const { iperf } = await simulateLab(topology, { seconds: 8 })
+    const { iperf } = await simulateLab(FEATURES, topology, { seconds: 8 })
     expect(iperf.map(({ failed }) => failed)).toEqual([
       'a has died',
       null,
@@ -86,7 +91,7 @@ describe('sim/lab', () => {
       'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {delay: 1ms}}]\n'
     const said: string[] = []
     const topology = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
-    const { traffic } = await simulateLab(topology, { say: line => said.push(line), seconds: 8 })
+    const { traffic } = await simulateLab(FEATURES, topology, { say: line => said.push(line), seconds: 8 })
     // Silent for a second each time; one that is paused answers what still waits for its answer, late.
     expect(traffic[0]).toMatchObject({ sent: 81, answered: 61, maxMs: 851 })
     expect(said.slice(1)).toEqual(
@@ -122,12 +127,15 @@ describe('sim/lab', () => {
           asked = ask()
         }
         const pace = { secondsPerSecond: 50, signal: end.signal, site: { ...site, up } }
-        return simulateLab(topology, { pace })
+        return simulateLab(FEATURES, topology, { pace })
       })
       await asked
       expect(report.commands).toHaveLength(5)
       const again = parseLab('f', `${text}events: [${report.commands.join(', ')}]`, { mode: 'sim' })
-      expect(await simulateLab(again, { seconds: report.seconds })).toEqual({ ...report, commands: [] })
+      expect(await simulateLab(FEATURES, again, { seconds: report.seconds })).toEqual({
+        ...report,
+        commands: [],
+      })
     } finally {
       rmSync(state, { recursive: true, force: true })
     }

@@ -4,6 +4,7 @@
  */
 
 import { declaredServices } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random, seedOf } from '../../stack/base/prng.ts'
@@ -27,7 +28,7 @@ import type { WireStatus } from '../inproc/wire-faults.ts'
 import { FlowNames } from '../player/flow-names.ts'
 import { type Player, timed } from '../player/player.ts'
 import type { StoredFiles } from '../player/stage.ts'
-import { type InprocCertifier, labPlugins } from '../plugin.ts'
+import { type InprocCertifier, labHooks } from '../plugin.ts'
 import { refuseIgnored } from '../topology/ignored.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 import { reserveArenas } from './arenas.ts'
@@ -87,8 +88,8 @@ const LONGER_MS = 1_000
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
  * versions.
  */
-export const notSimulated = (): string[] =>
-  declaredServices()
+export const notSimulated = (features: Features): string[] =>
+  declaredServices(features)
     .filter(([, service]) => service.needsRealTime)
     .map(([name]) => name)
 
@@ -98,11 +99,12 @@ export const notSimulated = (): string[] =>
  * @throws StackError if a node cannot be started, or the run fails its verdict; Error if memory was leaked
  */
 export async function simulateLab<Own = unknown>(
+  features: Features,
   topology: Topology,
   options: SimulationOptions = {},
 ): Promise<SimulationReport & Own> {
   const { say = () => {}, pace, rules, seconds } = options
-  const simulation = await Simulation.start(topology, {
+  const simulation = await Simulation.start(features, topology, {
     say,
     ...(rules && { rules }),
     ...(pace === undefined ? {} : { sockets: pace.site.sockets }),
@@ -120,18 +122,18 @@ export async function simulateLab<Own = unknown>(
 }
 
 /** Adapts a node for simulation. */
-function simulated(node: LabNode): LabNode {
+function simulated(features: Features, node: LabNode): LabNode {
   if (node.kind === 'switch') return node
   const services = { ...node.services }
-  for (const name of notSimulated()) delete services[name]
-  const everywhere = labPlugins().map(({ simServices }) => simServices)
+  for (const name of notSimulated(features)) delete services[name]
+  const everywhere = labHooks(features).map(({ simServices }) => simServices)
   return { ...node, ipc: false, services: Object.assign({}, ...everywhere, services) }
 }
 
 /** Creates a world that prints the events of nodes' logs that the plug-ins name. */
-function loggingWorld(seed: number, say: (text: string) => void): World {
-  const printed = labPlugins().flatMap(({ simLog = [] }) => simLog)
-  const world: World = new World({
+function loggingWorld(features: Features, seed: number, say: (text: string) => void): World {
+  const printed = labHooks(features).flatMap(({ simLog = [] }) => simLog)
+  const world: World = new World(features, {
     seed,
     onEvent: (node, { name, text }) => {
       const [, verb] = printed.find(([event]) => event.test(name)) ?? []
@@ -146,6 +148,8 @@ function loggingWorld(seed: number, say: (text: string) => void): World {
 export interface SimulatedLabContext {
   /** The world to run in. Default: a new one with the lab's seed. */
   readonly world?: World
+  /** The subclass of which the lab is made, if a program gets it. */
+  readonly labClass?: Pick<typeof InprocLab, 'open'>
   readonly say: (text: string) => void
   readonly sockets?: LabSite['sockets']
   /** Called each time a node starts. */
@@ -164,6 +168,7 @@ export interface SimulatedLabContext {
 
 /** A started lab, initially at time zero. */
 export class Simulation implements LiveLab, WholeStage {
+  readonly features: Features
   topology: Topology
   readonly world: World
   lab!: InprocLab
@@ -192,10 +197,14 @@ export class Simulation implements LiveLab, WholeStage {
   private readonly rules: VerdictRules
 
   /** @throws StackError of a node that cannot be started */
-  static async start(topology: Topology, options: SimulatedLabContext): Promise<Simulation> {
+  static async start(
+    features: Features,
+    topology: Topology,
+    options: SimulatedLabContext,
+  ): Promise<Simulation> {
     refuseIgnored(topology, topology.events !== undefined && !options.isHeld)
-    const brought = await Promise.all(labPlugins().map(plugin => plugin.players?.() ?? []))
-    const simulation = new Simulation(topology, options, [LabFlows, LabMachines, ...brought.flat()])
+    const brought = await Promise.all(labHooks(features).map(plugin => plugin.players?.() ?? []))
+    const simulation = new Simulation(features, topology, options, [LabFlows, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
     await simulation.startNodes(options)
     if (options.isHeld) simulation.events.length = 0
@@ -204,20 +213,23 @@ export class Simulation implements LiveLab, WholeStage {
   }
 
   private beginTraffic(): void {
-    if (!this.events.some(({ action }) => rulesOf(action).isProgram)) this.traffic.betweenNeighbours()
+    if (!this.events.some(({ action }) => rulesOf(this.features, action).isProgram))
+      this.traffic.betweenNeighbours()
   }
 
   private constructor(
+    features: Features,
     topology: Topology,
     { world, say, mayPlay = () => true, rules }: SimulatedLabContext,
     players: readonly (new (stage: WholeStage) => Player)[],
   ) {
+    this.features = features
     this.mayPlay = mayPlay
     this.rules = rules ?? { measures: 'virtual', expect: topology.expect }
     this.say = say
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
-    this.world = world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)))
-    this.topology = { ...topology, nodes: topology.nodes.map(simulated) }
+    this.world = world ?? loggingWorld(features, topology.seed, text => void (this.ending || say(text)))
+    this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(features, node)) }
     this.addMachines()
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
@@ -258,7 +270,12 @@ export class Simulation implements LiveLab, WholeStage {
     }
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
     reserveArenas(topology.nodes.map(({ name }) => arenaBytes(topology, name)))
-    this.lab = await InprocLab.start(topology, { say, place, watch, ...(sockets && { sockets }) })
+    this.lab = await (options.labClass ?? InprocLab).open(this.features, topology, {
+      say,
+      place,
+      watch,
+      ...(sockets && { sockets }),
+    })
     this.findings = new LabFindings(watch, players, () => world.verdict(), this.rules)
     world.onRest = () => {
       this.findings.look()
@@ -271,7 +288,7 @@ export class Simulation implements LiveLab, WholeStage {
     const lasts = (event: LabEvent): number =>
       event.action === 'flows'
         ? workloadMs(planOf(event, this.topology))
-        : (event.forMs ?? rulesOf(event.action).lastsMs ?? 0)
+        : (event.forMs ?? rulesOf(this.features, event.action).lastsMs ?? 0)
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
   }
 
@@ -312,7 +329,7 @@ export class Simulation implements LiveLab, WholeStage {
     await this.runTo(Math.ceil(this.world.nowMs))
     const when = `at ${this.world.nowMs}ms`
     const earlier = [...(this.topology.events ?? []), ...this.askedFlows]
-    const event = withTwinNumber(readEvent(when, what, this.topology), earlier)
+    const event = withTwinNumber(readEvent(this.features, when, what, this.topology), earlier)
     await this.play(event)
     if (event.action === 'flows') this.askedFlows.push(event)
     this.commands.push(`${when}: ${what.replace(/ traceData=\S+/, '')}`)
@@ -418,7 +435,7 @@ export class Simulation implements LiveLab, WholeStage {
       this.timeoutsEndMs = Math.max(this.timeoutsEndMs, event.atMs + workloadMs(plan) + plan.timeoutMs)
     }
     await this.lab.perform(event, plain => this.playPlain(plain))
-    for (const ending of endingEvents(event, this.topology)) this.plan(ending)
+    for (const ending of endingEvents(this.features, event, this.topology)) this.plan(ending)
   }
 
   playPlain(event: LabEvent): unknown {

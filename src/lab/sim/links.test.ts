@@ -1,16 +1,17 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
+import { startLab } from '../../entry/sim.ts'
 import { chainOf } from '../../stack/checks/testing/messages.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { simulateLab } from './lab.ts'
-import { startLab } from './start-lab.ts'
 
 const simulate = (link: string, events: string[], ethernet = false) => {
   const text = `{version: 1, name: x, ethernet: ${ethernet}, defaults: {node: {services: [iperf]}},
     nodes: {a: , b: , c: , d: }, links: [${link}], events: [${events.join(', ')}]}`
-  return simulateLab(parseLab('f', text, { mode: 'sim' }), { seconds: 8 })
+  return simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }), { seconds: 8 })
 }
 
 describe('sim/links', () => {
@@ -55,7 +56,7 @@ describe('sim/links', () => {
     const transfer = async (nodes: string, link: string) => {
       const text = `{version: 1, name: x, nodes: {${nodes} a: , r: , b: }, events: [at 0s: iperf a b for=1s],
         links: [${link} a -- r, {endpoints: [r, b], impair: {rate: 20mbit, delay: 5ms, jitter: 1ms, loss: 0.5%}}]}`
-      return (await simulateLab(parseLab('f', text, { mode: 'sim' }))).iperf
+      return (await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }))).iperf
     }
     const alone = await transfer('', '')
     expect(alone[0]!.retransmits).toBeGreaterThan(0)

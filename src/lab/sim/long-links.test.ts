@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { startLab } from '../../entry/sim.ts'
 import { createSocket } from '../../stack/socket/index.ts'
-import { startLab } from './start-lab.ts'
 
 it("a delay that a program sets holds more packets than the sender's arena, and keeps them intact", async () => {
   const { world, lab } = await startLab({ nodes: { a: {}, b: {} }, links: ['a -- b'] })

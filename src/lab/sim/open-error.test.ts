@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
-import { InprocLab } from '../inproc/inproc-lab.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
 import { simulateLab } from './lab.ts'
 
 const MODULE = `export default { name: 'broken', hiwat: 2, lowat: 1, read: { put() {} }, write: { put() {} },
@@ -14,7 +14,7 @@ nodes: { a: , b: , c: }
 links: [a -- b, { endpoints: [b, c], modules: [./broken.mjs] }]`
 
 it.each([
-  ['sim', simulateLab],
+  ['sim', simulateLab.bind(null, FEATURES)],
   ['inproc', InprocLab.start],
 ])("an error in a module's open names its node, link, file and line in mode %s", async (mode, start) => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-open-'))

@@ -1,9 +1,9 @@
 // @module-tag long
 import { expect, it, vi } from 'vitest'
+import { startLab } from '../../entry/sim.ts'
 import { numberedPacket } from '../../stack/checks/testing/packets.ts'
 import { destination, UdpEndpoint } from '../../stack/socket/endpoint.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
-import { startLab } from './start-lab.ts'
 
 const linkWith = (impair: object) => ({ links: [{ endpoints: ['a', 'b'], impair }] })
 const EVENT = 'impair a--b delay=100ms'

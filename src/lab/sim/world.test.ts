@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
+import { checkNodeConfig } from '../../entry/node.ts'
+import { World } from '../../entry/sim.ts'
+import type { NodeConfig } from '../../node/config/config.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../stack/socket/tcp/listener.ts'
 import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
-import { World } from './world.ts'
 
 /** One end of the wire `w`. */
 function config(number: number, impair: object | null = null): NodeConfig {

@@ -7,6 +7,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { EventLog, type NodeEvent } from '../../node/base/event-log.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
+import type { Features } from '../../node/features.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { requireNode } from '../../stack/base/other-runtime.ts'
@@ -47,55 +48,14 @@ export interface WorldDriver {
 /** Maximum steps at one instant before a livelock is assumed. */
 const STEPS_MAX = 10_000_000
 
-/**
- * A deterministic simulation of whole nodes, joined by wires, in virtual time. When all due work has run, the clock
- * jumps to the next deadline. Time advances only inside {@link until} and {@link run}, and inside calls that wait for a
- * node, such as {@link stop}.
- *
- * The same seed gives the same packets, provided that programs use only the nodes and their machines. Node.js timers,
- * streams and files are not simulated here.
- *
- * {@link machine} lets you give a node a faulty clock, a faulty disk or a slow CPU.
- * @example
- * ```js
- * import { checkNodeConfig } from 'putnext/node'
- * import { World } from 'putnext/sim'
- *
- * const world = new World({ seed: 1 })
- * const start = (name, address, modules) => {
- *   const link = { name: 'w0', driver: 'wire', wire: 'between', addresses: [address], modules }
- *   return world.start(checkNodeConfig({ version: 1, name, links: [link] }))
- * }
- * const near = await start('n1', '10.0.0.1/24', [{ impair: { delay: '50ms' } }])
- * await start('n2', '10.0.0.2/24')
- *
- * async function ping(sequence) {
- *   const result = await world.until(near.network.ping({ address: '10.0.0.2', sequence, bytes: 56, timeoutMs: 1_000 }))
- *   console.log(result.kind === 'reply' ? `${result.milliseconds} ms` : result.kind)
- * }
- * await ping(1)
- *
- * const { processor } = world.machine('n2')
- * processor.packetUs = 500 // for each packet that comes in
- * processor.work(20_000) // a program computes, and the next packet has to wait
- * await ping(2)
- *
- * await world.losePower('n2')
- * await ping(3)
- * await world.end() // throws if memory is missing
- * ```
- * Output:
- * ```text
- * 100 ms
- * 100.5 ms
- * timeout
- * ```
- */
-export class World {
+/** Programs get the subclass in `src/entry/world.ts`. @typeParam Made - the class of which `features` make nodes */
+export class World<Made extends Node = Node> {
   /** The seed from which all chance in this world is derived. */
   readonly seed: number
   /** A hash over every packet and every event of a node, with their times. */
   readonly trace = new Trace(Number.POSITIVE_INFINITY)
+  /** @internal */
+  readonly features: Features
   /** Steps between yields to the host's event loop, which delivers signals. @internal */
   stepsPerTurn = 4_096
   /** Called whenever time has passed, and all due work has run. It must not change the world. @internal */
@@ -124,9 +84,10 @@ export class World {
   private foreignIds = 0
   private driver: WorldDriver | null = null
 
-  constructor(options: WorldOptions = {}) {
+  constructor(features: Features, options: WorldOptions = {}) {
     // `rest` depends on how Node numbers its ticks.
     requireNode('virtual time', process.versions)
+    this.features = features
     this.seed = options.seed ?? 1
     this.trace.listener = options.onPacket ?? null
     this.onEvent = options.onEvent
@@ -163,7 +124,15 @@ export class World {
    * @param onLife - called for each life of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
    */
-  async start(config: NodeConfig, onLife?: LifeListener, onCreated?: CreationListener): Promise<Node> {
+  start(config: NodeConfig, onLife?: LifeListener<Made>, onCreated?: (node: Made) => void): Promise<Made> {
+    return this.startNode(config, onLife as LifeListener, onCreated as CreationListener) as Promise<Made>
+  }
+
+  private async startNode(
+    config: NodeConfig,
+    onLife?: LifeListener,
+    onCreated?: CreationListener,
+  ): Promise<Node> {
     const { name } = config
     if (this.running.has(name) || this.kept.has(name))
       throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
@@ -179,12 +148,12 @@ export class World {
       if (event.name === 'impair.queue-fault') this.queueFaults.add(`${name}: ${event.text}`)
       this.onEvent?.(name, event)
     })
-    const load = supervisorOf(config)
+    const load = supervisorOf(this.features, config)
     if (load !== undefined) return this.startKept(load, config, events, onLife, noteLife)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
     const node = await this.still(
-      Node.start(config, { machine, events, wires: this.wires, arena, onCreated: noteLife }),
+      Node.open(this.features, config, { machine, events, wires: this.wires, arena, onCreated: noteLife }),
     ).finally(() => {
       machine.disk.isInstant = false
     })
@@ -205,6 +174,7 @@ export class World {
     const disk = machine.disk.share()
     machine.disk.isInstant = true
     const supervisor = new Supervisor({
+      features: this.features,
       machine,
       disk,
       events,
@@ -216,7 +186,13 @@ export class World {
         return detach && (() => machine.still(detach))
       },
       start: (whole, options) =>
-        Node.start(whole, { ...options, machine, wires, onCreated, arena: takeArena(whole.arena.size) }),
+        Node.open(this.features, whole, {
+          ...options,
+          machine,
+          wires,
+          onCreated,
+          arena: takeArena(whole.arena.size),
+        }),
       onEnded: (node, report) => this.ended(node, report),
     })
     this.kept.set(config.name, { supervisor, disk })
@@ -231,18 +207,18 @@ export class World {
    * Returns the running node with this name.
    * @throws StackError `ERR_NOT_FOUND`, also while a supervisor restarts the node
    */
-  node(name: string): Node {
+  node(name: string): Made {
     const node = this.running.get(name) ?? this.kept.get(name)?.supervisor.node ?? undefined
     if (node === undefined) throw new StackError('ERR_NOT_FOUND', `no node ${name} runs`)
-    return node
+    return node as Made
   }
 
   /** The running nodes. */
-  get nodes(): readonly Node[] {
+  get nodes(): readonly Made[] {
     return [
       ...this.running.values(),
       ...[...this.kept.values()].flatMap(({ supervisor }) => supervisor.node ?? []),
-    ]
+    ] as Made[]
   }
 
   /** Stops a node gracefully. Virtual time passes while its peers receive the remaining data. */

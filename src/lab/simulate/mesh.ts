@@ -41,7 +41,7 @@ const isPlain = ({ link, lab }: SimulateSettings, nodes: object): boolean =>
   !link.modules &&
   !link.trace
 
-function readMesh({ link, lab, directory }: SimulateSettings, nodes: object): Topology {
+function readMesh({ features, link, lab, directory }: SimulateSettings, nodes: object): Topology {
   const names = Object.keys(nodes)
   if (names.length === 0) return { name: 'test', mode: 'sim', seed: 1, nodes: [], links: [] }
   if (names.length > HOSTS_MAX) refuse(`a simulation has at most ${HOSTS_MAX} hosts`)
@@ -50,9 +50,9 @@ function readMesh({ link, lab, directory }: SimulateSettings, nodes: object): To
   const each = { mtu, modules, impair: overlayImpair<typeof values>({ delay: '1ms' }, values) }
   const links = names.flatMap((b, i) => names.slice(0, i).map(a => ({ endpoints: [a, b], ...each })))
   const file = { ...lab, version: 1, name: 'test', mode: 'sim', nodes, links }
-  const topology = readAsFile('simulate', file, text => parseLab('simulate', text, { directory }))
+  const topology = readAsFile('simulate', file, text => parseLab(features, 'simulate', text, { directory }))
   for (const { name, kind, services } of topology.nodes) {
-    const real = kind === 'stack' ? notSimulated().find(service => services[service]) : kind
+    const real = kind === 'stack' ? notSimulated(features).find(service => services[service]) : kind
     if (real !== undefined) refuse(`${name}: "${real}" cannot be simulated`)
   }
   // With no addresses on links, a host sends from the address that its name has.

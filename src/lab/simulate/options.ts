@@ -2,6 +2,7 @@
 
 import * as v from 'valibot'
 import { ConfigError, ConfigFile } from '../../node/config/yaml-reader.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
 import { DEVIATION_KINDS } from '../../stack/base/verdict-rules.ts'
@@ -198,6 +199,7 @@ export type SimulateOptions = v.InferInput<typeof simulateSchema> &
     signal?: AbortSignal | undefined
   }
 export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
+  readonly features: Features
   readonly hooks: LoaderHooks
   /** The file, line and column of the call of `simulate`. */
   readonly place: string

@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { declaredServices } from '../../node/config/services.ts'
+import type { Features } from '../../node/features.ts'
 import type { Node } from '../../node/node.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import { checkVerdict, type VerdictRules } from '../../stack/base/verdict-rules.ts'
@@ -43,8 +44,8 @@ interface HostSettings {
   readonly restart?: boolean | RestartPolicy
 }
 
-const usesRealFiles = ({ services }: LabNode): boolean =>
-  declaredServices().some(([name, info]) => info.usesRealFiles && services[name])
+const usesRealFiles = (features: Features, { services }: LabNode): boolean =>
+  declaredServices(features).some(([name, info]) => info.usesRealFiles && services[name])
 
 export const rulesOfTest = ({ strict, expect }: SimulateSettings): VerdictRules => ({
   isStrict: strict,
@@ -86,7 +87,7 @@ export class SeedRun {
 
   /** @param folder - path of an earlier run's folder, for a run that must not differ from it */
   static async start(settings: SimulateSettings, seed: number, folder?: string): Promise<SeedRun> {
-    const world = new World({
+    const world = new World(settings.features, {
       seed,
       onEvent(host, { name, text }) {
         if (name === 'stream.module-fault' && !settings.expect?.includes('code'))
@@ -97,7 +98,7 @@ export class SeedRun {
     const topology = meshOf(settings, settings.lab.nodes ?? {}, seed)
     return new SeedRun(
       settings,
-      await Simulation.start(topology, {
+      await Simulation.start(settings.features, topology, {
         world,
         say() {},
         isSilent: true,
@@ -185,7 +186,7 @@ export class SeedRun {
     this.aliases = aliases
     const policy = restartPolicy(restart)
     if (policy) program?.supervise(policy, (ms, isWanted) => this.restartLater(name, ms, isWanted))
-    if (topology.nodes.some(usesRealFiles)) this.fileRequests.enable()
+    if (topology.nodes.some(node => usesRealFiles(this.settings.features, node))) this.fileRequests.enable()
     await this.driver.exclusive(async () => {
       mkdirSync(join(this.folder, name))
       await this.stage.grow(topology)
@@ -220,7 +221,7 @@ export class SeedRun {
   }
 
   async happen(text: string): Promise<void> {
-    const event = readEvent('at 0s', text, this.stage.topology)
+    const event = readEvent(this.settings.features, 'at 0s', text, this.stage.topology)
     if (event.action === 'stop') await this.stopHost(event.targets[0]!)
     else {
       const played = this.play(event, { by: 'call', place: callerPlace() })
@@ -243,7 +244,7 @@ export class SeedRun {
     if (typeof options !== 'object')
       refuse(`${name}.stop: write its options as { signal: 'SIGINT', grace: '30s' }`)
     const { signal, grace } = checked(`${name}.stop`, stopSchema, options)
-    const event = readEvent('at 0s', `stop ${name}`, this.stage.topology)
+    const event = readEvent(this.settings.features, 'at 0s', `stop ${name}`, this.stage.topology)
     let ended: Promise<HostEnd> | undefined
     const begin = async (): Promise<void> => {
       const program = this.programs.get(name)
@@ -274,7 +275,7 @@ export class SeedRun {
   /** Restores the values of a link. A lab's `reset` would also end its cut. */
   async resetLink(link: string): Promise<void> {
     const { stage } = this
-    const reset = readEvent('at 0s', `reset ${link}`, stage.topology)
+    const reset = readEvent(this.settings.features, 'at 0s', `reset ${link}`, stage.topology)
     await this.playInTurn(() =>
       plainEvents(reset, stage.topology, () => stage.faultState()).filter(({ action }) => action !== 'join'),
     )
@@ -295,7 +296,10 @@ export class SeedRun {
 
   async undoLater(event: LabEvent): Promise<void> {
     await this.stage.world.delay(event.forMs!)
-    await this.playInTurn(() => [...endingEvents(event, this.stage.topology), ...this.oppositeCut(event)])
+    await this.playInTurn(() => [
+      ...endingEvents(this.settings.features, event, this.stage.topology),
+      ...this.oppositeCut(event),
+    ])
   }
 
   /** A lab joins both directions at the end of a one-way cut. Returns the event that cuts the other one again. */

@@ -1,5 +1,6 @@
 /** Runs a test for each seed, and repeats a failing one to explain it. */
 
+import type { Features } from '../../node/features.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -318,7 +319,7 @@ export async function runPreparation(test: SimulatedTest): Promise<SeedResult[]>
 let testFollower: ReturnType<typeof followTests> | undefined
 
 /** @param encode - makes the text of a recording, whose format belongs to a higher floor */
-export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): Simulate {
+export function simulator(features: Features, encode: SimulatedTest['encode'], runTest = runSeeds): Simulate {
   const callingTest = (testFollower ??= followTests())
   return async <T>(first: SimulateOptions | TestBody<T>, second?: TestBody<T>) => {
     const [options, body] = typeof first === 'function' && !second ? [{}, first] : [first, second]
@@ -331,7 +332,7 @@ export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): 
     const hooks = { transform, resolve }
     for (const [name, hook] of Object.entries(hooks))
       if (hook !== undefined && typeof hook !== 'function') refuse(`simulate: ${name}: must be a function`)
-    const settings = { ...checked('simulate', simulateSchema, plain), hooks, place: callerPlace() }
+    const settings = { ...checked('simulate', simulateSchema, plain), features, hooks, place: callerPlace() }
     // Only a lab with a link checks the values of `link`.
     meshOf(settings, { a: {}, b: {} })
     const results = inContextOf(body, () => {

@@ -2,9 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { kernelHostOf, resolveNode } from '../../node/base/find-node.ts'
 import { type LabOrigin, ORIGIN_FILE } from '../../node/base/lab-origin.ts'
-import { parseLab } from '../file/lab-file.ts'
 import { pruneLabs } from '../netns/prune.ts'
 import { ownOrigin } from './foreign-lab.ts'
 import type { ProcessRecord } from './journal.ts'
@@ -51,7 +52,7 @@ describe("another Slurm job's lab", () => {
     expect(() => resolveLabLink('a--b')).toThrow('no lab that is up')
     for (const node of ['a', 'two/a', 'b']) expect(() => resolveNode(node)).toThrow('no node named')
     expect(kernelHostOf('b')).toBeNull()
-    expect(await pruneLabs({ shim: null, all: true })).toEqual([])
+    expect(await pruneLabs(FEATURES, { shim: null, all: true })).toEqual([])
     expect(first.exists).toBe(true)
     expect(foreignLabs().map(({ message }) => message)).toEqual([REFUSAL])
   })
@@ -75,7 +76,7 @@ describe("another Slurm job's lab", () => {
 
   it('can be pruned once it has died', async () => {
     const first = firstLab(DEAD)
-    await pruneLabs({ shim: null })
+    await pruneLabs(FEATURES, { shim: null })
     expect(first.exists).toBe(false)
   })
 })
@@ -84,14 +85,14 @@ describe('a state directory that machines share', () => {
   it("keeps another machine's lab, whose processes seem dead here", async () => {
     const first = firstLab(DEAD, { host: 'login2', boot: 'other', job: undefined })
     expect(() => new LabDirectory('two')).toThrow('the lab two was started on the machine login2')
-    await pruneLabs({ shim: null })
+    await pruneLabs(FEATURES, { shim: null })
     expect(first.exists).toBe(true)
   })
 
   it('keeps the lab of another PID namespace, even with the same host name', async () => {
     const first = firstLab(DEAD, { pidNamespace: 'pid:[1]', job: undefined })
     expect(() => new LabDirectory('two')).toThrow('another container or PID namespace')
-    await pruneLabs({ shim: null })
+    await pruneLabs(FEATURES, { shim: null })
     expect(first.exists).toBe(true)
   })
 

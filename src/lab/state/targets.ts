@@ -1,6 +1,7 @@
 /** Resolves a word on a command line: a lab by its name or its file, or a node or a link of a lab. */
 import { existsSync } from 'node:fs'
 import { NoSuchLab } from '../../node/base/not-found.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { findLink, linkChoice, type Topology } from '../topology/topology.ts'
@@ -11,11 +12,11 @@ function looksLikeFile(word: string): boolean {
 }
 
 /** @param word - a lab's name, such as `pair`, or the path of a lab file */
-export async function labNameOf(word: string): Promise<string> {
+export async function labNameOf(features: Features, word: string): Promise<string> {
   if (!looksLikeFile(word) || !existsSync(word)) return word
   // Loading what reads a lab file takes longer than most commands do.
   const { readLab } = await import('../file/lab-file.ts')
-  return readLab(word).name
+  return readLab(features, word).name
 }
 
 export interface LabTarget {

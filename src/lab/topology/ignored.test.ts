@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
-import { InprocLab } from '../inproc/inproc-lab.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { InprocLab, parseLab } from '../../entry/lab.ts'
+import { startLab } from '../../entry/sim.ts'
 import { readFault } from '../kinds/read-fault.ts'
 import { playableEvents } from '../play/play.ts'
 import { simulateLab } from '../sim/lab.ts'
-import { startLab } from '../sim/start-lab.ts'
 import { refuseIgnored } from './ignored.ts'
 import type { Topology } from './topology.ts'
 
@@ -46,31 +46,35 @@ it('is asked by every start and play of the API', async () => {
   const playing = `${HOST}events: [at 0s: ping a b]`
   await expect(startLab({ nodes: { a: { offload: true } } })).rejects.toMatchObject(error)
   await expect(InprocLab.start(labOf('nodes: {a: {processors: 2}}', 'inproc'))).rejects.toMatchObject(error)
-  await expect(simulateLab(labOf(playing))).rejects.toMatchObject(error)
-  expect(() => playableEvents(labOf(playing, 'inproc'))).toThrow('is a kernel host')
+  await expect(simulateLab(FEATURES, labOf(playing))).rejects.toMatchObject(error)
+  expect(() => playableEvents(FEATURES, labOf(playing, 'inproc'))).toThrow('is a kernel host')
 })
 
 it('leaves accepted settings out of the verdict', async () => {
   const text = 'nodes: {a: {offload: true, services: {files: {directory: .}}}}\nexpect: [ignored]'
-  expect((await simulateLab(labOf(text), { seconds: 1 })).verdict.deviations).toEqual([])
+  expect((await simulateLab(FEATURES, labOf(text), { seconds: 1 })).verdict.deviations).toEqual([])
 })
 
 it('refuses a fault whose value cannot act', () => {
-  expect(() => readFault('impair a--b burst=9kb', labOf(PAIR))).toThrow('burst does nothing without rate')
-  readFault('impair a--b burst=9kb rate=1mbit', labOf(PAIR))
+  expect(() => readFault(FEATURES, 'impair a--b burst=9kb', labOf(PAIR))).toThrow(
+    'burst does nothing without rate',
+  )
+  readFault(FEATURES, 'impair a--b burst=9kb rate=1mbit', labOf(PAIR))
 })
 
 it.each(['ping b a', 'iperf a b', 'flows b a for=1s'])(
   'refuses "%s" beside a replaced host, as in a file',
   what => {
-    expect(() => readFault(what, labOf(HOST))).toThrow(/^l.yaml:3:\d+: nodes.a.kind: is a kernel host/)
+    expect(() => readFault(FEATURES, what, labOf(HOST))).toThrow(
+      /^l.yaml:3:\d+: nodes.a.kind: is a kernel host/,
+    )
     for (const lab of [labOf(`${HOST}expect: [ignored]`), labOf(HOST, 'netns'), labOf(PAIR)])
-      readFault(what, lab)
-    readFault('cut a--b', labOf(HOST))
+      readFault(FEATURES, what, lab)
+    readFault(FEATURES, 'cut a--b', labOf(HOST))
   },
 )
 
 it('runs the nodes of a lab whose lone value an event completes', async () => {
   const text = `${linkWith('burst: 9kb')}events: [at 1s: impair a--b keep=yes rate=1mbit]`
-  expect((await simulateLab(labOf(text), { seconds: 2 })).verdict.deviations).toEqual([])
+  expect((await simulateLab(FEATURES, labOf(text), { seconds: 2 })).verdict.deviations).toEqual([])
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../file/lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { endsHere, farDevice, farMachines, isSpread, machineOf, needsFabric, nodesHere } from './placement.ts'
 import type { Topology } from './topology.ts'
 

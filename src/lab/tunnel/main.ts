@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events'
 import { errorAnswer, readText, sendJson } from '../../node/control/control.ts'
+import type { Features } from '../../node/features.ts'
 import { tuneCompiler } from '../../node/loop/tune-v8.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
@@ -38,10 +39,10 @@ function fail(error: unknown): never {
   process.exit(1)
 }
 
-export async function runRelay(name: string, state: string): Promise<void> {
+export async function runRelay(features: Features, name: string, state: string): Promise<void> {
   const [settings] = (await once(process, 'message')) as [RelaySettings]
   try {
-    const lab = new RunningLab(name, loadShim(), state, true)
+    const lab = new RunningLab(features, name, loadShim(), state, true)
     await serve(lab, new TunnelRelay(lab, settings, fail))
     tuneCompiler()
     process.send!('ready')

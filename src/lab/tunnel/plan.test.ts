@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
+import { parseLab } from '../../entry/lab.ts'
 import { refuseAcrossMachines } from '../file/across-machines.ts'
 import type { Partition } from '../file/events/partition.ts'
-import { parseLab } from '../file/lab-file.ts'
 import type { Topology } from '../topology/topology.ts'
 import { plannedTunnels } from './plan.ts'
 

@@ -4,7 +4,8 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 import type { FileLocator, SignedFiles, VerifiedModule } from './verified-code.ts'
 
 /** The part of a node file's `modules` that concerns signatures. */
@@ -57,15 +58,15 @@ export interface SigningHooks {
   readonly verifier?: CodeVerifier
 }
 
-export const codeVerifier = (): CodeVerifier | undefined =>
-  pluginHooks<SigningHooks>().find(({ verifier }) => verifier !== undefined)?.verifier
+export const codeVerifier = (features: Features): CodeVerifier | undefined =>
+  hooksOf<SigningHooks>(features).find(({ verifier }) => verifier !== undefined)?.verifier
 
 export const CANNOT_VERIFY =
   'this build of Putnext cannot verify signatures, so it runs no node with modules.trusted'
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if no plug-in verifies signatures: code must then not run unsigned */
-export function signatures(): CodeVerifier {
-  const found = codeVerifier()
+export function signatures(features: Features): CodeVerifier {
+  const found = codeVerifier(features)
   if (found === undefined) throw new StackError('ERR_NOT_SUPPORTED', CANNOT_VERIFY)
   return found
 }

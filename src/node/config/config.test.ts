@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { checkNodeConfig, parseNodeConfig, readNodeConfig } from '../../entry/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { checkNodeConfig, parseNodeConfig, readNodeConfig } from './config.ts'
 import { servicesText } from './services-text.ts'
 import { ConfigError } from './yaml-reader.ts'
 
@@ -220,7 +221,7 @@ describe('node/config', () => {
       iperf: 5_201,
       own: null,
     })
-    expect(servicesText(services)).toBe(
+    expect(servicesText(FEATURES, services)).toBe(
       'echo 7/udp, discard 9/udp, discard 9009/tcp, chargen 19/tcp+udp, files 80/tcp, iperf 5201/tcp',
     )
   })
@@ -241,7 +242,7 @@ describe('node/config', () => {
     const list = parseNodeConfig(`${HEAD}services: [echo, iperf]\n`, 'n.yaml')
     const map = parseNodeConfig(`${HEAD}services: {echo: true, iperf: true}\n`, 'n.yaml')
     expect(list.services).toEqual(map.services)
-    expect(servicesText(list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp')
+    expect(servicesText(FEATURES, list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp')
     const empty = parseNodeConfig(`${HEAD}services: {echo: {}, iperf: {}}\n`, 'n.yaml')
     expect(empty.services).toEqual(list.services)
   })
@@ -251,7 +252,11 @@ describe('node/config', () => {
   })
 
   it('takes a minimal configuration, from a program too', () => {
-    expect(checkNodeConfig({ version: 1, name: 'n1' })).toMatchObject({ links: [], routes: [], modules: [] })
+    expect(checkNodeConfig({ version: 1, name: 'n1' })).toMatchObject({
+      links: [],
+      routes: [],
+      modules: [],
+    })
   })
 
   it('aliases that multiply are refused, not expanded', () => {

@@ -1,6 +1,7 @@
 /** Reads and validates a node's configuration as a whole. No part of an invalid file is applied. */
 import { dirname } from 'node:path'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
+import type { Features } from '../features.ts'
 import { refuseLabFile } from './file-kind.ts'
 import { loneImpairKeys, tinyBursts } from './impair-entries.ts'
 import { contradictions, validNodeConfig, withOwnFile } from './meaning.ts'
@@ -23,13 +24,9 @@ export type {
 } from './schema.ts'
 export { loadTraces, withTrace } from './trace-file.ts'
 
-/**
- * Reads and checks a configuration file.
- * @throws ConfigError (`ERR_BAD_CONFIG`) with file, line and column of every mistake; StackError `ERR_NOT_FOUND`,
- * `ERR_ACCESS` if the file cannot be read
- */
-export function readNodeConfig(file: string): NodeConfig {
-  return parseNodeConfig(readTextFile(file), file, { directory: dirname(file) })
+/** @throws ConfigError with the place of every mistake; StackError if the file cannot be read */
+export function readNodeConfig(features: Features, file: string): NodeConfig {
+  return parseNodeConfig(features, readTextFile(file), file, { directory: dirname(file) })
 }
 
 /**
@@ -41,15 +38,16 @@ export interface LocalFile {
   readonly warn?: (text: string) => void
 }
 
-/**
- * Checks the text of a configuration.
- * @param file - its name, for messages
- * @throws ConfigError (`ERR_BAD_CONFIG`)
- */
-export function parseNodeConfig(text: string, file: string, local?: LocalFile): NodeConfig {
+/** @param file - its name, for messages @throws ConfigError */
+export function parseNodeConfig(
+  features: Features,
+  text: string,
+  file: string,
+  local?: LocalFile,
+): NodeConfig {
   const document = new ConfigFile(file, text)
   if (local !== undefined) refuseLabFile(document)
-  const config = document.check(nodeSchema())
+  const config = document.check(nodeSchema(features))
   if (local !== undefined) {
     const traces = new TraceFiles(local.directory, document.budget)
     document.refuse(traces.load(document.value))
@@ -57,27 +55,23 @@ export function parseNodeConfig(text: string, file: string, local?: LocalFile): 
     for (const { path, message } of tinyBursts(document.value))
       local.warn?.(problemText(file, document.problem(path, message)))
   }
-  document.refuse(contradictions(config))
+  document.refuse(contradictions(features, config))
   document.refuse(loneImpairKeys(document.value))
   return withOwnFile(config, document.value)
 }
 
-/**
- * Validates a configuration object, and returns it with the defaults filled in. The object has the same keys as a node
- * file.
- * @throws ConfigError (`ERR_BAD_CONFIG`), with paths
- */
-export function checkNodeConfig(value: unknown): NodeConfig {
-  const config = validNodeConfig(value)
+/** Checks an object with the keys of a node file, and fills in the defaults. @throws ConfigError */
+export function checkNodeConfig(features: Features, value: unknown): NodeConfig {
+  const config = validNodeConfig(features, value)
   const isRight = config !== null && loneImpairKeys(config).length === 0
-  return isRight ? config : parseNodeConfig(JSON.stringify(value), 'configuration')
+  return isRight ? config : parseNodeConfig(features, JSON.stringify(value), 'configuration')
 }
 
 /**
  * The same for a configuration that a lab or a centre has accepted. Its impairments may have values that cannot act.
  * @internal
  */
-export function checkAcceptedConfig(value: unknown): NodeConfig {
+export function checkAcceptedConfig(features: Features, value: unknown): NodeConfig {
   // Serialize only if there are errors to report: a lab checks hundreds of nodes.
-  return validNodeConfig(value) ?? parseNodeConfig(JSON.stringify(value), 'configuration')
+  return validNodeConfig(features, value) ?? parseNodeConfig(features, JSON.stringify(value), 'configuration')
 }

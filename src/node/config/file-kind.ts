@@ -1,6 +1,7 @@
 /** Refuses a node file where a lab file is needed, and the reverse. The schema alone would list every key as unknown. */
 
 import { forShell } from '../../stack/base/text/shell.ts'
+import type { Features } from '../features.ts'
 import { nodeSchema } from './schema.ts'
 import { knownKeys } from './schema-keys.ts'
 import type { ConfigFile } from './yaml-reader.ts'
@@ -19,10 +20,10 @@ export function refuseLabFile(file: ConfigFile): void {
 }
 
 /** @throws ConfigError */
-export function refuseNodeFile(file: ConfigFile, labSchema: unknown): void {
+export function refuseNodeFile(features: Features, file: ConfigFile, labSchema: unknown): void {
   const keys = keysOf(file.read)
   if (keys.length === 0 || keys.includes('nodes')) return
-  const [ofNode, ofLab] = [knownKeys(nodeSchema(), []), knownKeys(labSchema, [])]
+  const [ofNode, ofLab] = [knownKeys(nodeSchema(features), []), knownKeys(labSchema, [])]
   const { links } = file.read as { links?: unknown }
   const hasDriver = Array.isArray(links) && links.some(link => keysOf(link).includes('driver'))
   if (hasDriver || keys.some(key => ofNode.includes(key) && !ofLab.includes(key)))

@@ -2,7 +2,9 @@
 
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import { CANNOT_VERIFY, codeVerifier } from '../base/code-source.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 import { isProtected } from '../services/hooks.ts'
 import { markDefaultMtus } from './link-mtu.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
@@ -18,7 +20,7 @@ export interface Contradiction {
 }
 
 /** Finds errors that no single value shows: duplicate names, references to missing links. */
-export function contradictions(config: NodeConfig): Contradiction[] {
+export function contradictions(features: Features, config: NodeConfig): Contradiction[] {
   const found: Contradiction[] = []
   const reportError = (path: Contradiction['path'], message: string): void =>
     void found.push({ path, message })
@@ -57,10 +59,16 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   }
   checkOwnLinks(config, reportError)
   checkNetwork(config, reportError)
-  checkProcessors(config, reportError)
+  checkProcessors(features, config, reportError)
   checkReplaced(config, reportError)
-  for (const plugin of pluginHooks<ConfigHooks>()) plugin.check?.(config, reportError)
-  return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
+  for (const plugin of hooksOf<ConfigHooks>(features)) plugin.check?.(config, reportError, features)
+  if (config.signing !== undefined && codeVerifier(features) === undefined)
+    reportError(['modules', 'trusted'], CANNOT_VERIFY)
+  return found.concat(
+    switchLinks(features, config),
+    servicePorts(features, config),
+    declaredProblems(features, config),
+  )
 }
 
 function checkPrepared(link: TapLinkConfig, reportError: (key: string, message: string) => void): void {
@@ -76,7 +84,7 @@ function checkPrepared(link: TapLinkConfig, reportError: (key: string, message: 
 }
 
 /** A switch handles only frames, so its links must have no settings that need an address. */
-function switchLinks(config: NodeConfig): Contradiction[] {
+function switchLinks(features: Features, config: NodeConfig): Contradiction[] {
   if (config.kind !== 'switch') return []
   const found: Contradiction[] = []
   for (const [i, link] of config.links.entries()) {
@@ -92,16 +100,19 @@ function switchLinks(config: NodeConfig): Contradiction[] {
     found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
   if (config.filter !== undefined)
     found.push({ path: ['filter'], message: 'a switch has no IP; push the module "filter" on its links' })
-  if (servicePlaces(config.services).length > 0)
+  if (servicePlaces(features, config.services).length > 0)
     found.push({ path: ['services'], message: 'a switch has no addresses, so they would be unreachable' })
   return found
 }
 
-function declaredProblems(config: NodeConfig): Contradiction[] {
-  return configured(config.services).flatMap(({ name, info, options }) => {
+function declaredProblems(features: Features, config: NodeConfig): Contradiction[] {
+  return configured(features, config.services).flatMap(({ name, info, options }) => {
     const [, lacking] =
       Object.entries(info.needs ?? {}).find(([other]) => config.services[other as ServiceName] === null) ?? []
-    const problem = lacking === undefined ? (info.check?.(options, config) ?? null) : { message: lacking }
+    const problem =
+      lacking === undefined
+        ? (info.check?.(options, config, isProtected(features, config)) ?? null)
+        : { message: lacking }
     if (problem === null) return []
     return [
       {
@@ -112,11 +123,11 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
   })
 }
 
-function servicePorts(config: NodeConfig): Contradiction[] {
-  const hasTrust = isProtected(config)
+function servicePorts(features: Features, config: NodeConfig): Contradiction[] {
+  const hasTrust = isProtected(features, config)
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
-  for (const { service, owner, protocol, port } of servicePlaces(config.services, hasTrust)) {
+  for (const { service, owner, protocol, port } of servicePlaces(features, config.services, hasTrust)) {
     const place = `${protocol} ${port}`
     const other = taken.get(place)
     if (other !== undefined && !found.some(({ path }) => path.at(-1) === service))
@@ -127,9 +138,9 @@ function servicePorts(config: NodeConfig): Contradiction[] {
 }
 
 /** @returns null if anything is wrong; `checkNodeConfig` reports the details */
-export function validNodeConfig(value: unknown): NodeConfig | null {
-  const result = v.safeParse(nodeSchema(), value)
-  return result.success && contradictions(result.output).length === 0
+export function validNodeConfig(features: Features, value: unknown): NodeConfig | null {
+  const result = v.safeParse(nodeSchema(features), value)
+  return result.success && contradictions(features, result.output).length === 0
     ? withOwnFile(result.output, value)
     : null
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { checkNodeConfig } from './config.ts'
+import { checkNodeConfig } from '../../entry/node.ts'
 
 const configWith = (entry: unknown) =>
   checkNodeConfig({

@@ -1,7 +1,7 @@
 /** The key `modules` of node and lab files: files to load, and the keys that must have signed all code. */
 
 import * as v from 'valibot'
-import { CANNOT_VERIFY, codeVerifier, type SigningConfig } from '../base/code-source.ts'
+import type { SigningConfig } from '../base/code-source.ts'
 
 const TRUSTED_MAX = 64
 
@@ -12,7 +12,6 @@ export const signedEntries = {
     v.array(text, 'must be a list of public keys, or of their files'),
     v.minLength(1, 'needs a key: "putnext module keygen" makes one'),
     v.maxLength(TRUSTED_MAX, `at most ${TRUSTED_MAX} keys`),
-    v.check(() => codeVerifier() !== undefined, CANNOT_VERIFY),
     v.description(
       'minisign or signify public keys, or paths of key files. The node runs only code that is signed ' +
         'with one of these keys',

@@ -2,8 +2,9 @@
 /** The check of a configuration agrees with the start of its node. */
 import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
-import { Node } from '../node.ts'
-import { checkNodeConfig, type NodeConfig } from './config.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
+import type { NodeConfig } from './config.ts'
 import { LINKS_MAX, nodeSchema } from './schema.ts'
 
 const link = (more: object = {}): object => ({
@@ -52,7 +53,7 @@ describe('node/config-network', () => {
     ['must be 2 to', { limits: { reassemblyDatagrams: 1 } }],
   ])('refuses what the start would refuse: %s', async (message, part) => {
     expect(() => checkNodeConfig(whole(part))).toThrow(message)
-    const shaped = v.safeParse(nodeSchema(), whole(part))
+    const shaped = v.safeParse(nodeSchema(FEATURES), whole(part))
     if (shaped.success) await expect(run(shaped.output)).rejects.toThrow()
   })
 

@@ -2,6 +2,7 @@
 import * as v from 'valibot'
 import { grantedCpus } from '../../stack/host/process/granted.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
+import type { Features } from '../features.ts'
 import { configured, type ServicesConfig } from './services.ts'
 
 type KeyPath = (string | number)[]
@@ -41,6 +42,7 @@ export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Ma
 
 /** Reports the parts of a node that cannot be divided among processors. */
 export function checkProcessors(
+  features: Features,
   config: ProcessorsConfig & { readonly services: ServicesConfig },
   reportError: (path: KeyPath, message: string) => void,
 ): void {
@@ -48,7 +50,7 @@ export function checkProcessors(
   const refuse = (path: KeyPath, why: string): void =>
     reportError(path, `${why}, so it needs "processors: 1"`)
   if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
-  for (const { name, info } of configured(config.services))
+  for (const { name, info } of configured(features, config.services))
     if (info.needsOneProcessor !== undefined) refuse(['services', name], info.needsOneProcessor)
   for (const [i, { driver, wire }] of config.links.entries())
     if (driver === 'own') refuse(['links', i, 'driver'], 'a driver of your own runs in one thread')

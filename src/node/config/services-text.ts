@@ -1,21 +1,25 @@
 /** A node's services and their ports, as its status shows them. */
 
 import type { ListeningPort } from '../base/listening-port.ts'
+import type { Features } from '../features.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
 import { placedServices, type ServicesConfig, servicePlaces } from './services.ts'
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. @param open - of a running node */
 export function servicesText(
+  features: Features,
   services: ServicesConfig,
   transport = 'tcp',
   unhealthy: readonly string[] = [],
   open: readonly ListeningPort[] = [],
 ): string {
-  const declared = servicePlaces(services).map(({ service, owner, protocol, port }): ListeningPort => {
-    const kernel = kernelAddressOf(owner.entry)
-    const isCarried = owner.info.rpcPort !== undefined && protocol === 'tcp' && kernel === null
-    return { service, protocol, port, kernel, ...(isCarried && { transport }) }
-  })
+  const declared = servicePlaces(features, services).map(
+    ({ service, owner, protocol, port }): ListeningPort => {
+      const kernel = kernelAddressOf(owner.entry)
+      const isCarried = owner.info.rpcPort !== undefined && protocol === 'tcp' && kernel === null
+      return { service, protocol, port, kernel, ...(isCarried && { transport }) }
+    },
+  )
   const silent = declared.filter(({ service }) => !open.some(one => one.service === service))
   const texts = new Map<string, string[]>()
   for (const { service, protocol, transport = protocol, port, kernel, address } of [...open, ...silent]) {
@@ -25,7 +29,7 @@ export function servicesText(
     texts.getOrInsert(key, []).push(transport)
   }
   const listening = [...texts].map(([key, protocols]) => `${key}/${protocols.toSorted().join('+')}`)
-  const described = placedServices(services).flatMap(({ name, hosted, info, options }) =>
+  const described = placedServices(features, services).flatMap(({ name, hosted, info, options }) =>
     unhealthy.includes(hosted ?? name) ? `${hosted ?? name} (unhealthy)` : (info.describe?.(options) ?? []),
   )
   return [...listening, ...described].join(', ') || 'none'

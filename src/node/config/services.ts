@@ -2,7 +2,8 @@
 
 import * as v from 'valibot'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { fromPlugins, pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf, perFeatures } from '../features.ts'
 import { app } from '../services/app/declaration.ts'
 import type { ServiceInfo, ServicePort } from '../services/declaration.ts'
 import { files } from '../services/files/declaration.ts'
@@ -25,16 +26,16 @@ export interface Services extends CoreServices {}
 export type ServiceName = keyof Services
 
 /** All declared services. They start in this order, and end in the reverse. */
-export const declaredServices = fromPlugins(() => {
-  const plugins = pluginHooks<DeclarationHooks>()
+export const declaredServices = perFeatures(features => {
+  const plugins = hooksOf<DeclarationHooks>(features)
   const all = [FIRST, ...plugins.map(({ services = {} }) => services), LAST]
   return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })
 
 type ServiceEntries = { [Name in ServiceName]: v.OptionalSchema<Services[Name]['options'], false> }
 
-export const servicesSchema = fromPlugins(() => {
-  const declared = declaredServices()
+export const servicesSchema = perFeatures(features => {
+  const declared = declaredServices(features)
   const entries = declared.map(([name, { options }]) => [name, options])
   const serviceMap = v.strictObject(Object.fromEntries(entries) as ServiceEntries)
   const byName = declared.filter(([, { required }]) => required === undefined).map(([name]) => name)
@@ -58,8 +59,8 @@ export const servicesSchema = fromPlugins(() => {
 export type ServicesConfig = v.InferOutput<ReturnType<typeof servicesSchema>>
 
 /** The services that a configuration enables, in start order. */
-export const configured = (services: ServicesConfig) =>
-  declaredServices().flatMap(([name, info]) => {
+export const configured = (features: Features, services: ServicesConfig) =>
+  declaredServices(features).flatMap(([name, info]) => {
     const options: unknown = services[name] ?? null
     return options === null ? [] : [{ name, info, options }]
   })
@@ -78,8 +79,8 @@ export interface PlacedService {
 }
 
 /** As {@link configured}, but with each entry of a declaration that has `entryOf` by itself. */
-export const placedServices = (services: ServicesConfig): PlacedService[] =>
-  configured(services).flatMap(({ name, info, options }): PlacedService[] =>
+export const placedServices = (features: Features, services: ServicesConfig): PlacedService[] =>
+  configured(features, services).flatMap(({ name, info, options }): PlacedService[] =>
     info.entryOf === undefined
       ? [{ name, hosted: null, info, options, entry: options }]
       : Object.entries(info.split!(options)).map(([hosted, own]) => {
@@ -96,10 +97,11 @@ export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean):
   (hasTrust ? info.underTrust?.ports?.(options) : undefined) ?? info.ports?.(options) ?? []
 
 export const servicePlaces = (
+  features: Features,
   services: ServicesConfig,
   hasTrust = false,
 ): (ServicePort & { readonly service: string; readonly owner: PlacedService })[] =>
-  placedServices(services).flatMap(owner =>
+  placedServices(features, services).flatMap(owner =>
     portsOf(owner.info, owner.options, hasTrust).map(port => ({
       service: owner.hosted ?? owner.name,
       owner,

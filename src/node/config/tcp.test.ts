@@ -1,13 +1,12 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
+import { checkNodeConfig, Node, parseNodeConfig } from '../../entry/node.ts'
 import { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../stack/socket/tcp/listener.ts'
 import type { ModuleInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
-import { Node } from '../node.ts'
 import { configureModule, describePlumbing, findStream, pushModule } from '../plumbing/plumbing.ts'
-import { checkNodeConfig, parseNodeConfig } from './config.ts'
 
 const HEAD = 'version: 1\nname: n1\n'
 

@@ -8,7 +8,7 @@ import type { ConnectionChoice } from '../../stack/base/address/connection-choic
 import { refuseLoneKeysIn } from '../config/impair-entries.ts'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import { hooksOf } from '../features.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'
 import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
@@ -103,7 +103,7 @@ async function postReset({ node, body }: ControlContext): Promise<unknown> {
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   const { path } = await node.openPrograms((body as ProgramsRequest).path)
   const several = node.processors && { processors: node.processors.count }
-  const facts = pluginHooks<ControlHooks>().map(plugin => plugin.programFacts?.(node.config))
+  const facts = hooksOf<ControlHooks>(node.features).map(plugin => plugin.programFacts?.(node.config))
   return Object.assign({ path, ...several }, ...facts)
 }
 
@@ -112,8 +112,8 @@ async function postConfig({ node, body, gate }: ControlContext): Promise<unknown
   // Only the wording of mistakes needs the YAML parser, which a lab's node does not load otherwise.
   const checked =
     (await gate?.checkConfig(config)) ??
-    validNodeConfig(config) ??
-    (await import('../config/config.ts')).checkNodeConfig(config)
+    validNodeConfig(node.features, config) ??
+    (await import('../config/config.ts')).checkNodeConfig(node.features, config)
   if (!isOfLab) refuseLoneKeysIn(checked)
   if (checked.links.some(needsLoading)) await loadDrivers(checked.links)
   const { takeOver } = await import('../links/take-over.ts')

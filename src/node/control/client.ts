@@ -36,7 +36,6 @@ import type { IperfOptions, PingOptions, ServeOptions, TcpListenInput } from './
 import type { RpcCallLine, RpcOptions } from './rpc-messages.ts'
 import type { ServeLine } from './serve.ts'
 import type { ControlCall, RpcDescriberLoader } from './signing/control-actions.ts'
-import { loadDefaultRpcDescriber } from './signing/default-describer.ts'
 import { existingTicketPaths, type UserEnvironment } from './signing/ticket-paths.ts'
 import type { ListenLine } from './tcp.ts'
 
@@ -95,10 +94,7 @@ export interface ProgramPort {
   readonly trust?: { readonly plain: string[] }
 }
 
-/**
- * A client for the control port of a running node. It reads the node's status and counters, changes its modules, and
- * captures its packets.
- */
+/** A client for the control port of a running node. Programs get the subclass in `src/entry/control-client.ts`. */
 export class ControlClient {
   /** The socket's path. */
   readonly path: string
@@ -108,7 +104,7 @@ export class ControlClient {
   private answeredMs = Number.NEGATIVE_INFINITY
   private mustCheckRelease = false
   private interrupt: AbortSignal | null = null
-  private loadDescriber = loadDefaultRpcDescriber
+  private loadDescriber: RpcDescriberLoader = async () => (_, otherwise) => otherwise
 
   /**
    * Creates a client for the control socket at `path`.

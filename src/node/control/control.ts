@@ -14,7 +14,8 @@ import { jsonProblem, parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import { checkRequest } from '../base/check-request.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 import type { Node } from '../node.ts'
 import { Captures } from '../plumbing/captures.ts'
 import { UPGRADES } from './changes.ts'
@@ -153,7 +154,7 @@ export class ControlPort {
       if (this.connections.isRefused(socket)) throw new PortFull()
       if (socket.readableEnded) hangUp()
       const url = urlOf(request)
-      const route = findRoute(request.method ?? 'GET', url.pathname, response)
+      const route = findRoute(this.node.features, request.method ?? 'GET', url.pathname, response)
       const text = await readText(request)
       const handler = 'load' in route ? await route.load() : route
       const body = handler.schema === undefined ? undefined : checkBody(handler.schema, text)
@@ -190,7 +191,7 @@ export class ControlPort {
 
   /** Runs a request that may change something, unless a plug-in refuses it. */
   private change(request: IncomingMessage, body: string, run: () => unknown): unknown {
-    return pluginHooks<ControlHooks>().reduceRight<() => unknown>(
+    return hooksOf<ControlHooks>(this.node.features).reduceRight<() => unknown>(
       (inner, { aroundChange }) =>
         aroundChange ? () => aroundChange(this.node, request, body, inner) : inner,
       run,
@@ -269,8 +270,8 @@ function urlOf(request: IncomingMessage): URL {
 }
 
 /** Finds the route for a request. An unknown path or method throws an error that has its own HTTP status. */
-function findRoute(method: string, path: string, response: ServerResponse): ControlRoute {
-  const here = controlRoutes().filter(route => route.path === path)
+function findRoute(features: Features, method: string, path: string, response: ServerResponse): ControlRoute {
+  const here = controlRoutes(features).filter(route => route.path === path)
   const found = here.find(route => route.method === method)
   if (found !== undefined) return found
   if (here.length > 0) {
@@ -280,7 +281,7 @@ function findRoute(method: string, path: string, response: ServerResponse): Cont
       `${path} takes ${here.map(route => route.method).join(', ')}, not ${method}`,
     )
   }
-  const known = controlRoutes().map(route => route.path)
+  const known = controlRoutes(features).map(route => route.path)
   throw new StackError('ERR_NOT_FOUND', `there is nothing at ${path}`, { hint: didYouMean(path, known) })
 }
 

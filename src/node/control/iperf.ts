@@ -40,7 +40,9 @@ export async function postIperf({ node, body, response, signal }: ControlContext
       )
     } else await serve(network, request, signal, report)
   } catch (error) {
-    throw request.role === 'server' ? portInUse(error, 'tcp', request.port, node.config.services) : error
+    throw request.role === 'server'
+      ? portInUse(node.features, error, 'tcp', request.port, node.config.services)
+      : error
   } finally {
     network.close()
   }

@@ -2,7 +2,8 @@
 
 import { anyAborted } from '../../stack/base/abort.ts'
 import { VERSION } from '../base/version.ts'
-import { fromPlugins, pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf, perFeatures } from '../features.ts'
 import { nameServersOf } from '../links/name-servers.ts'
 import type { Node } from '../node.ts'
 import type { ReadingTopic } from '../processors/readings.ts'
@@ -20,7 +21,12 @@ const posted = (path: PostedPath, summary: string): ControlRoute => ({
 })
 
 const OWN_ROUTES: readonly ControlRoute[] = [
-  { method: 'GET', path: '/', summary: 'the list of all requests', run: () => ({ routes: listRoutes() }) },
+  {
+    method: 'GET',
+    path: '/',
+    summary: 'the list of all requests',
+    run: ({ node }) => ({ routes: listRoutes(node.features) }),
+  },
   {
     method: 'GET',
     path: '/status',
@@ -159,13 +165,13 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   },
 ]
 
-export const controlRoutes = fromPlugins(() => [
+export const controlRoutes = perFeatures(features => [
   ...OWN_ROUTES,
-  ...pluginHooks<ControlHooks>().flatMap(({ routes = [] }) => routes),
+  ...hooksOf<ControlHooks>(features).flatMap(({ routes = [] }) => routes),
 ])
 
-function listRoutes(): { method: string; path: string; summary: string }[] {
-  return controlRoutes().map(({ method, path, summary }) => ({ method, path, summary }))
+function listRoutes(features: Features): { method: string; path: string; summary: string }[] {
+  return controlRoutes(features).map(({ method, path, summary }) => ({ method, path, summary }))
 }
 
 /** Reads a node without making its first processor sleep until the others have reported. */
@@ -178,7 +184,8 @@ const readWhole = <Result>(
 function getStatus({ node, url }: ControlContext): unknown {
   const only = url.searchParams.get('only')
   if (only === 'version') return { version: VERSION }
-  if (only === 'services') return { services: withoutSecrets(node.config.services, ['services']) }
+  if (only === 'services')
+    return { services: withoutSecrets(node.features, node.config.services, ['services']) }
   if (only === 'links') return readWhole(node, ['status'], () => ({ links: node.status().links }))
   if (only === 'failedModules')
     return readWhole(node, ['failures'], () => ({ failedModules: node.failedModules() }))

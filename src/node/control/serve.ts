@@ -29,7 +29,7 @@ export async function postServe({ node, body, response, signal }: ControlContext
     reportLimit: (name, text) => node.events.add('warn', name, text),
     onRequest: entry => report({ kind: 'request', ...entry }),
   }).catch(error => {
-    throw portInUse(error, 'tcp', options.port, node.config.services)
+    throw portInUse(node.features, error, 'tcp', options.port, node.config.services)
   })
   try {
     response.writeHead(200, { 'content-type': 'application/x-ndjson' })

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { expect, it } from 'vitest'
-import type { Node } from '../node.ts'
+import type { Node } from '../../entry/node.ts'
 import { upgradeToStream } from './tcp.ts'
 
 it('control/tcp: no connection is opened for a client that left while the route was loading', async () => {

@@ -151,7 +151,7 @@ export async function postListen({ node, body, response, signal }: ControlContex
   const { port, address, count = Number.POSITIVE_INFINITY } = body as TcpListenRequest
   const place = { port, ...(address === undefined ? {} : { address }) }
   const listener = await node.network.listenStreams(place).catch(error => {
-    throw portInUse(error, 'tcp', port, node.config.services)
+    throw portInUse(node.features, error, 'tcp', port, node.config.services)
   })
   let left = count
   const report = (line: ListenLine): void => {

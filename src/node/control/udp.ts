@@ -29,7 +29,7 @@ function openEndpoint(node: Node, request: UdpRequest): DatagramEndpoint {
   try {
     return node.network.openDatagrams(endpointOptions(request))
   } catch (error) {
-    throw portInUse(error, 'udp', request.port ?? 0, node.config.services)
+    throw portInUse(node.features, error, 'udp', request.port ?? 0, node.config.services)
   }
 }
 

@@ -1,10 +1,9 @@
 /** Sockets of a node know the names that the node knows, and their own host's. */
 import { once } from 'node:events'
 import { expect, it } from 'vitest'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { createSocket } from '../../stack/socket/dgram/dgram.ts'
 import { connect, createServer } from '../../stack/socket/net/net.ts'
-import { checkNodeConfig } from '../config/config.ts'
-import { Node } from '../node.ts'
 
 it('TCP and UDP find names of the node', async () => {
   const hosts = { n2: ['127.0.0.1'], six: ['::1'] }

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
-import { checkNodeConfig } from '../config/config.ts'
-import { Node } from '../node.ts'
 import { changeModules } from './link-modules.ts'
 
 const impair = (ms: number) => ({ module: 'impair', options: { delay: `${ms}ms` } })

@@ -1,14 +1,15 @@
 import { once } from 'node:events'
 import { type Duplex, duplexPair } from 'node:stream'
 import { describe, expect, it } from 'vitest'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { createSocket } from '../../stack/socket/dgram/dgram.ts'
-import { checkNodeConfig } from '../config/config.ts'
-import { Node } from '../node.ts'
 import { Wires } from './wires.ts'
 
 function start(wires: Wires, address: string, more: object = {}): Promise<Node> {
   const links = [{ name: 'w0', driver: 'wire', wire: 'out', addresses: [address], ...more }]
-  return Node.start(checkNodeConfig({ version: 1, name: 'n', links, services: { echo: true } }), { wires })
+  return Node.start(checkNodeConfig({ version: 1, name: 'n', links, services: { echo: true } }), {
+    wires,
+  })
 }
 
 function wiresTo(duplex: Duplex): Wires {

@@ -5,15 +5,16 @@ import { captureModule } from '../../stack/module/capture/capture-file.ts'
 import { impairModule } from '../../stack/module/impair/impair.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 
 export interface ModuleHooks {
   /** Protocol modules that every node can push without loading a file. */
   readonly builtinModules?: readonly AnyModule[]
 }
 
-export function registerBuiltinModules(registry: Registry): void {
-  const ofPlugins = pluginHooks<ModuleHooks>().flatMap(plugin => plugin.builtinModules ?? [])
+export function registerBuiltinModules(features: Features, registry: Registry): void {
+  const ofPlugins = hooksOf<ModuleHooks>(features).flatMap(plugin => plugin.builtinModules ?? [])
   for (const info of [captureModule, impairModule, nullModule, ...ofPlugins]) registry.register(info)
 }
 

@@ -19,6 +19,7 @@ import {
 import { isProtocol, needsOneProcessor } from '../../stack/transport/custom.ts'
 import type { SigningConfig } from '../base/code-source.ts'
 import type { Contradiction } from '../config/meaning.ts'
+import type { Features } from '../features.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
 import { nameModules, nameOfModule } from './module-names.ts'
@@ -35,6 +36,7 @@ const OF_RUNNING_NODE = ['ether', 'bypass']
  * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as starting the node would
  */
 export async function checkModules(
+  features: Features,
   files: readonly string[],
   pushes: Readonly<Record<string, PushSpec[]>>,
   directory: string,
@@ -42,9 +44,9 @@ export async function checkModules(
   processors: number | 'auto' = 1,
   drivers: Readonly<Record<string, DriverUse>> = {},
 ): Promise<string[]> {
-  const code = await trialCode(signing, directory)
+  const code = await trialCode(features, signing, directory)
   const registry = new Registry()
-  registerBuiltinModules(registry)
+  registerBuiltinModules(features, registry)
   const own = new Set<string>()
   const ownQueues = new Map<string, AnyDiscipline>()
   const contents = new Map<string, string>()
@@ -109,6 +111,7 @@ export async function checkModules(
  * @returns the mistake, with its path
  */
 export async function checkCongestion(
+  features: Features,
   {
     tcp,
     signing,
@@ -122,7 +125,7 @@ export async function checkCongestion(
   if (tcp?.congestion === undefined || congestionNamed(tcp.congestion) !== undefined) return []
   const text = String(tcp.congestion)
   const own = []
-  const code = await trialCode(signing, directory)
+  const code = await trialCode(features, signing, directory)
   for (const file of files) own.push(...(await loadModuleFile(file, directory, code)).controls)
   const controls = controlTable(own)
   const control = controlOf(text, controls)

@@ -2,17 +2,19 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { CANNOT_VERIFY } from '../base/code-source.ts'
-import { checkNodeConfig } from '../config/config.ts'
-import { Node } from '../node.ts'
-import { nodePlugins } from '../plugin.ts'
+import { nodeHooks } from '../plugin.ts'
 import { checkModules } from './check-modules.ts'
 
 describe('a build without a plug-in that verifies signatures', () => {
   const trusted = [`RW${'A'.repeat(54)}`]
 
   beforeEach(() => {
-    const plugin = nodePlugins().find(({ verifier }) => verifier !== undefined) ?? { verifier: undefined }
+    const plugin = nodeHooks(FEATURES).find(({ verifier }) => verifier !== undefined) ?? {
+      verifier: undefined,
+    }
     const { verifier } = plugin
     Object.assign(plugin, { verifier: undefined })
     onTestFinished(() => void Object.assign(plugin, { verifier }))
@@ -33,7 +35,9 @@ describe('a build without a plug-in that verifies signatures', () => {
     const signing = { trusted, allowOlder: false, versions: 'versions.json' }
     const config = { ...checkNodeConfig({ version: 1, name: 'n1', modules: ['m.mjs'] }), signing }
     await expect(Node.start(config, { directory, shim: null })).rejects.toThrow(CANNOT_VERIFY)
-    await expect(checkModules(config.modules, {}, directory, signing)).rejects.toThrow(CANNOT_VERIFY)
+    await expect(checkModules(FEATURES, config.modules, {}, directory, signing)).rejects.toThrow(
+      CANNOT_VERIFY,
+    )
     expect(existsSync(ran)).toBe(false)
   })
 })

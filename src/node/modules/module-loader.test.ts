@@ -3,8 +3,7 @@ import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../config/config.ts'
-import { Node } from '../node.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { loadModuleFile } from './module-loader.ts'
 
 let directory: string

@@ -22,6 +22,7 @@ import {
   type SigningConfig,
   signatures,
 } from '../base/code-source.ts'
+import type { Features } from '../features.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { atTopLevel } from './code-owner.ts'
 import { type FileRun, fileRuns, filesOf, importedFiles } from './error-origin.ts'
@@ -146,10 +147,11 @@ async function prepare(path: string, code: CodeSource | null): Promise<Import> {
  * @returns null if the node runs unsigned code
  */
 export async function trialCode(
+  features: Features,
   signing: SigningConfig | undefined,
   directory: string,
 ): Promise<CodeGate | null> {
-  return signing === undefined ? null : signatures().openGate(signing, directory, null)
+  return signing === undefined ? null : signatures(features).openGate(signing, directory, null)
 }
 
 export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModule[] => [

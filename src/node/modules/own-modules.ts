@@ -15,6 +15,7 @@ import { registerCongestionControl } from '../../stack/transport/congestion/defi
 import { isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import { type CodeGate, type CodeSource, signatures } from '../base/code-source.ts'
 import type { NodeConfig } from '../config/config.ts'
+import type { Features } from '../features.ts'
 import { checkAutopushDriver } from './autopush-drivers.ts'
 import { nameModules } from './module-names.ts'
 import type { Reloaded } from './reload.ts'
@@ -40,6 +41,7 @@ export interface ReadModules {
 }
 
 export class OwnModules {
+  private readonly features: Features
   /** The gate for all code of users; null if the node runs unsigned code. */
   signed: CodeGate | null = null
   private readonly runtime: Runtime
@@ -50,7 +52,8 @@ export class OwnModules {
   private readonly protocols = new Map<string, { file: string; definition: object }>()
   private config: Pick<NodeConfig, 'modules' | 'protocols'> = { modules: [] }
 
-  constructor(runtime: Runtime, disk: Disk) {
+  constructor(features: Features, runtime: Runtime, disk: Disk) {
+    this.features = features
     this.runtime = runtime
     this.disk = disk
   }
@@ -147,7 +150,11 @@ export class OwnModules {
     const note = this.keepsRecords ? (action: AuditAction) => this.note(action) : null
     if (config.signing !== undefined) {
       barInspector(`${config.name} runs only signed code (modules.trusted)`)
-      this.signed = await signatures().openGate(config.signing, directory, { runtime, disk, note })
+      this.signed = await signatures(this.features).openGate(config.signing, directory, {
+        runtime,
+        disk,
+        note,
+      })
     }
     return this.change({ modules: [], autopush: {} }, config, directory)
   }

@@ -1,19 +1,23 @@
 /** The error for a port in use, worded the same by every command that listens. */
 import { StackError } from '../../stack/base/errors.ts'
 import { type ServicesConfig, servicePlaces } from '../config/services.ts'
+import type { Features } from '../features.ts'
 
 /**
  * @param error - the error from listening
  * @returns an error that names the port, and the node's own service if one uses it; any other error unchanged
  */
 export function portInUse(
+  features: Features,
   error: unknown,
   protocol: 'tcp' | 'udp',
   port: number,
   services: ServicesConfig,
 ): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_ADDR_IN_USE') return error
-  const own = servicePlaces(services).find(place => place.protocol === protocol && place.port === port)
+  const own = servicePlaces(features, services).find(
+    place => place.protocol === protocol && place.port === port,
+  )
   const holder = own === undefined ? '' : `the node's own service ${own.service} has it: `
   return new StackError(error.code, `${protocol.toUpperCase()} port ${port} is in use on this node`, {
     cause: error,

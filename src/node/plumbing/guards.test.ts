@@ -3,10 +3,9 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { checkNodeConfig } from '../config/config.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { ControlClient } from '../control/client.ts'
 import { ControlPort } from '../control/control.ts'
-import { Node } from '../node.ts'
 import { changeStream } from './joints.ts'
 
 async function start() {

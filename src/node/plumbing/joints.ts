@@ -5,6 +5,7 @@ import { roleMarks } from '../../stack/base/roles.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
+import type { Features } from '../features.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { type CapturePoint, captureAt } from './capture-point.ts'
 import { refuseLoneChange } from './lone-change.ts'
@@ -15,6 +16,7 @@ import { IMPAIR, prepareStreamChange, type StreamChange } from './stream-change.
 type StreamCapture = CaptureRequest & { stream: string }
 
 export interface PlumbedNode {
+  readonly features: Features
   readonly runtime: Runtime
   readonly events: Pick<EventLog, 'add'>
   /** Null unless the node has several processors. */
@@ -26,7 +28,7 @@ export interface PlumbedNode {
 
 /** Also logs the change. */
 export async function changeStream(
-  { whole, runtime, events }: PlumbedNode,
+  { features, whole, runtime, events }: PlumbedNode,
   change: StreamChange,
 ): Promise<StreamView> {
   refuseLoneChange(runtime, change)
@@ -44,7 +46,7 @@ export async function changeStream(
   const labels = stream.instances.flatMap(({ kind, label }) => (kind === 'module' ? label : []))
   const what =
     change.op === 'configure'
-      ? `${change.module} ${JSON.stringify(withoutSecrets(change.options, ['links', change.stream, 'modules', '0', change.module]))}`
+      ? `${change.module} ${JSON.stringify(withoutSecrets(features, change.options, ['links', change.stream, 'modules', '0', change.module]))}`
       : labels.join(', ') || 'no module'
   events.add('info', 'plumbing.changed', `${change.op} on ${stream.name}: ${what}`)
   return stream

@@ -3,7 +3,8 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { checkFilter } from '../config/filter.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 import { checkCongestion, checkModules } from '../modules/check-modules.ts'
 import { checkProtocolNames } from '../modules/check-replacements.ts'
 
@@ -17,7 +18,11 @@ export interface DryRunHooks {
  * @returns warnings
  * @throws StackError as starting the node would
  */
-export async function checkNodeFiles(config: NodeConfig, directory: string): Promise<string[]> {
+export async function checkNodeFiles(
+  features: Features,
+  config: NodeConfig,
+  directory: string,
+): Promise<string[]> {
   const pushes = Object.fromEntries([
     ...Object.entries(config.autopush).map(([driver, specs]) => [`autopush of ${driver}`, specs] as const),
     ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
@@ -27,10 +32,13 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
     config.links.flatMap(link => (link.driver === 'own' ? [[`link ${link.name}`, link]] : [])),
   )
   const { modules, signing, processors } = config
-  checkProtocolNames(config, await checkModules(modules, pushes, directory, signing, processors, drivers))
-  const [unknown] = await checkCongestion(config, config.modules, directory)
+  checkProtocolNames(
+    config,
+    await checkModules(features, modules, pushes, directory, signing, processors, drivers),
+  )
+  const [unknown] = await checkCongestion(features, config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
-  const warnings = pluginHooks<DryRunHooks>().flatMap(plugin => plugin.warnings?.(config) ?? [])
+  const warnings = hooksOf<DryRunHooks>(features).flatMap(plugin => plugin.warnings?.(config) ?? [])
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('../links/wireguard-link.ts')

@@ -8,6 +8,7 @@ import type { EventLog } from '../base/event-log.ts'
 import { threadPortPath } from '../base/state-dir.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { ControlPort } from '../control/control.ts'
+import type { Features } from '../features.ts'
 import { blameModules } from '../modules/stray-faults.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../node.ts'
 import { takeWatchRequests } from '../watch/watch-request.ts'
@@ -18,6 +19,7 @@ export const NODE_FILE_BYTES_MAX = 16 * 1024 * 1024
 
 /** The node that `node run` is to run. */
 export interface NodePlan {
+  readonly features: Features
   readonly file: string
   readonly config: NodeConfig
   /** Path of the control socket. */
@@ -67,18 +69,21 @@ export type RunNode = (plan: NodePlan, process: LifeProcess) => Promise<LifeOutc
 
 /** Resolves when the node has ended. @throws StackError if it does not start */
 export async function runLife(
-  { file, config: own, control, events, tune }: NodePlan,
+  { features, file, config: own, control, events, tune }: NodePlan,
   options: LifeOptions,
 ): Promise<LifeOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
   const onCreated = await earlyWatcher(control)
   const faults = new Uncaught(blameModules)
-  const node = await Node.start(config, { events, directory: dirname(file), onCreated, ...given }).catch(
-    error => {
-      faults.forget()
-      throw error
-    },
-  )
+  const node = await Node.open(features, config, {
+    events,
+    directory: dirname(file),
+    onCreated,
+    ...given,
+  }).catch(error => {
+    faults.forget()
+    throw error
+  })
   node.loop.hold()
   const end = new Ending(given.signal, faults)
   let port: ControlPort | null = null

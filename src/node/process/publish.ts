@@ -136,8 +136,8 @@ async function forwardPrivileged(socket: Duplex, node: Node, port: number): Prom
 }
 
 /** The address to forward a port to: a service's own, or else the node's, which also reaches wildcard listeners. */
-export function publishedHost(node: Pick<Node, 'config' | 'network'>, port: number): string {
-  const [address] = configured(node.config.services).flatMap(
+export function publishedHost(node: Pick<Node, 'config' | 'features' | 'network'>, port: number): string {
+  const [address] = configured(node.features, node.config.services).flatMap(
     ({ info, options }) => info.addressFor?.(options, port) ?? [],
   )
   return address ?? ownAddress(node) ?? '127.0.0.1'

@@ -192,7 +192,13 @@ export class NodeInProcess implements SharedLife, CodeOwner {
       this.identity = { name: config.name, runtime: created.runtime }
       return watchEarly(created)
     }
-    const node = await Node.start(config, { machine, arena, events, directory: dirname(file), onCreated })
+    const node = await Node.open(this.home.configs.features, config, {
+      machine,
+      arena,
+      events,
+      directory: dirname(file),
+      onCreated,
+    })
     this.node = node
     home.onStarted()
     if (this.killing.signal.aborted) return this.die()

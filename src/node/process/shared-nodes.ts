@@ -9,6 +9,7 @@ import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import { refuseCapturePipes } from '../../stack/module/capture/capture-file.ts'
+import type { Features } from '../features.ts'
 import { tuneCompiler } from '../loop/tune-v8.ts'
 import { codeOwners } from '../modules/code-owner.ts'
 import { blameOwner, followOwners } from './shared-code.ts'
@@ -33,7 +34,7 @@ export class SharedNodes {
    * @param sharesModules - the nodes may load any file of a user, and not only those that say `'use shared'`
    * @throws StackError `ERR_SHIM_MISSING`
    */
-  constructor(sharesModules = false) {
+  constructor(features: Features, sharesModules = false) {
     const shim = loadShim()
     // A clone's own build comes before the prebuilt addon.
     if ((shim as Partial<Shim>).memoryReplace === undefined)
@@ -46,7 +47,7 @@ export class SharedNodes {
     this.faults.others = error => this.fail(error)
     this.home = {
       shim,
-      configs: new SharedConfigs(sharesModules),
+      configs: new SharedConfigs(features, sharesModules),
       sharesModules,
       slabs: new SharedSlabs(shim),
       count: () => this.lives.size,

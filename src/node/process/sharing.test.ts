@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
 import type { NodeConfigInput } from '../config/schema.ts'
 import { SharedConfigs } from './shared-config.ts'
 import { checkSharedRequest, reasonForOwnProcess } from './sharing.ts'
@@ -16,7 +17,7 @@ describe('reasonForOwnProcess', () => {
     { services: { files: { directory: '.' }, app: false } },
     { links: [{ ...TUN, modules: [{ integrity: { secret: 'x' } }] }] },
     { links: [{ name: 'eth0', driver: 'ethernet', modules: ['ether', { impair: { delay: '1ms' } }] }] },
-  ])('lets %j share', more => expect(reasonForOwnProcess(nodeWith(more))).toBeNull())
+  ])('lets %j share', more => expect(reasonForOwnProcess(FEATURES, nodeWith(more))).toBeNull())
 
   it.each([
     [{ future: true }, 'it has the key "future"'],
@@ -32,11 +33,11 @@ describe('reasonForOwnProcess', () => {
     [{ services: { app: 'server.js' } }, 'it runs the service app'],
     [{ services: ['future'] }, 'it runs the service future'],
     [{ services: { metrics: { kernel: true } } }, "its service metrics uses the kernel's sockets"],
-  ])('keeps %j apart', (more, reason) => expect(reasonForOwnProcess(nodeWith(more))).toBe(reason))
+  ])('keeps %j apart', (more, reason) => expect(reasonForOwnProcess(FEATURES, nodeWith(more))).toBe(reason))
 })
 
 it('lets modules share if the lab says so, but no driver and no signed code', () => {
-  const reasonOf = (more: object) => reasonForOwnProcess(nodeWith(more), true)
+  const reasonOf = (more: object) => reasonForOwnProcess(FEATURES, nodeWith(more), true)
   const links = [{ ...TUN, modules: ['./mine.ts'] }]
   expect(reasonOf({ modules: ['a.ts'], protocols: {}, autopush: { tcp: ['b'] }, links })).toBeNull()
   expect(reasonOf({ links: [{ name: 'l', driver: './slip.ts' }] })).toBe('it runs a driver of yours')
@@ -60,7 +61,7 @@ describe("'use shared'", () => {
     "\uFEFF/** Counts.\n * Fast. */\r\n// More.\r\n'use shared' // It has no state.\r\nimport 'x'",
     "#!/usr/bin/env node\n'use strict'; 'use shared'\nmodule.exports = 1",
   ])('counts in %j', text => {
-    expect(reasonForOwnProcess(nodeWith({ modules: [fileWith(text)] }))).toBeNull()
+    expect(reasonForOwnProcess(FEATURES, nodeWith({ modules: [fileWith(text)] }))).toBeNull()
     load(fileWith(text))()
   })
 
@@ -75,7 +76,9 @@ describe("'use shared'", () => {
     ['"Use-Shared"', 'mine.ts:1: '],
     ['`use shared`', 'mine.ts:1: '],
   ])('does not count in %j', (text, message) => {
-    expect(reasonForOwnProcess(nodeWith({ modules: [fileWith(text)] }))).toContain('mine.ts does not begin')
+    expect(reasonForOwnProcess(FEATURES, nodeWith({ modules: [fileWith(text)] }))).toContain(
+      'mine.ts does not begin',
+    )
     expect(load(fileWith(text))).toThrow(message)
   })
 
@@ -84,7 +87,7 @@ describe("'use shared'", () => {
     mkdirSync(join(folder, 'package'))
     fileWith('{"exports": "./entry.js"}', 'package/package.json')
     fileWith("'use shared'", 'package/entry.js')
-    const reasonOf = (more: object) => reasonForOwnProcess(nodeWith({ modules: [yes], ...more }))
+    const reasonOf = (more: object) => reasonForOwnProcess(FEATURES, nodeWith({ modules: [yes], ...more }))
     const placesOf = (file: string) => [
       { modules: [yes, file], protocols: {}, autopush: { udp: ['by-name'] } },
       { autopush: { tcp: [{ [file]: {} }] } },
@@ -105,7 +108,7 @@ it('refuses a request that is not known to be safe', () => {
 
 describe('SharedConfigs', () => {
   it('keeps equal tables of hosts once, and checks every other table', async () => {
-    const configs = new SharedConfigs()
+    const configs = new SharedConfigs(FEATURES)
     const check = (address: string) => configs.check(nodeWith({ hosts: { b: [address] } }), '/run/netns/a')
     const [first, second, third] = [await check('10.0.0.2'), await check('10.0.0.2'), await check('10.0.0.3')]
     expect(second.hosts).toBe(first.hosts)

@@ -7,6 +7,7 @@ import { mapSharedMemory } from '../../stack/host/shared-memory.ts'
 import type { MailMemory } from '../../stack/inet/share/mail.ts'
 import { deliverBeforeExit } from '../../stack/socket/program-hold.ts'
 import { EventLog } from '../base/event-log.ts'
+import type { Features } from '../features.ts'
 import { MEMORY_BYTES } from '../guard/plan.ts'
 import { SharedConnections } from '../guard/shared-connections.ts'
 import { blameModules } from '../modules/stray-faults.ts'
@@ -65,9 +66,12 @@ events.listen(({ level, name, text }) => {
 group.handle(SHARE, numbers => {
   group.shared = new SharedState(numbers, index)
 })
-group.handle(START, async ({ config, directory, mail }) => {
-  await Node.start(config, { directory, events, follows: node => follows(node, mail) })
-})
+
+export function runProcessor(features: Features): void {
+  group.handle(START, async ({ config, directory, mail }) => {
+    await Node.open(features, config, { directory, events, follows: node => follows(node, mail) })
+  })
+}
 
 async function follows(node: Node, mail: MailMemory): Promise<void> {
   const { loop, network } = node

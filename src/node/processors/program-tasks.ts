@@ -5,7 +5,8 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { callTallies } from '../../stack/transport/call-tally.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 import type { RunningServices, ServicesHealth } from '../running/running-services.ts'
 import { type Processors, processorTask } from '../tasks/tasks.ts'
 import { exitAsProcess } from './as-process.ts'
@@ -13,6 +14,7 @@ import { PortTable } from './port-table.ts'
 
 /** The parts of a node that run programs. */
 export interface ProgramNode {
+  readonly features: Features
   config: NodeConfig
   readonly runtime: Runtime
   readonly processors: Processors | null
@@ -55,7 +57,7 @@ export function servePrograms(node: ProgramNode): void {
   const processors = node.processors!
   services.keys = []
   processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
-  const plugins = pluginHooks<ProcessorHooks>()
+  const plugins = hooksOf<ProcessorHooks>(node.features)
   for (const plugin of plugins) plugin.joinProcessor?.(node)
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
   processors.handle(RUN_SERVICES, async ({ keys, config }) => {

@@ -3,7 +3,7 @@
 import { unlessAborted } from '../../stack/base/abort.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import { hooksOf } from '../features.ts'
 import { mounted } from '../modules/module-path.ts'
 import type { ServiceSpread, ServicesHealth, SpreadService } from '../running/running-services.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
@@ -59,7 +59,7 @@ class OtherServices implements ServiceSpread {
     signal?.throwIfAborted()
     const { processors } = this
     const { config } = this.node
-    for (const plugin of pluginHooks<ProcessorHooks>()) plugin.shareCredentials?.(this.node)
+    for (const plugin of hooksOf<ProcessorHooks>(this.node.features)) plugin.shareCredentials?.(this.node)
     const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
     const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
       const index = i + 1

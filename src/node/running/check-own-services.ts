@@ -4,6 +4,7 @@ import type { BaseIssue, GenericSchema } from 'valibot'
 import type { SigningConfig } from '../base/code-source.ts'
 import type { Contradiction } from '../config/meaning.ts'
 import type { ServicesConfig } from '../config/services.ts'
+import type { Features } from '../features.ts'
 import { importFile, noModuleFile, trialCode } from '../modules/module-loader.ts'
 import { findModuleFile } from '../modules/module-path.ts'
 
@@ -12,6 +13,7 @@ import { findModuleFile } from '../modules/module-path.ts'
  * @throws StackError `ERR_BAD_CONFIG` for a file that does not load
  */
 export async function checkOwnServices(
+  features: Features,
   { own }: ServicesConfig,
   directory: string,
   signing?: SigningConfig,
@@ -25,7 +27,7 @@ export async function checkOwnServices(
       continue
     }
     const { loadOwn } = await import('../services/own/start.ts')
-    const code = await trialCode(signing, directory)
+    const code = await trialCode(features, signing, directory)
     const { service, problems } = await loadOwn(given, file => importFile(file, directory, code))
     const schema = service.options as GenericSchema
     for (const { path, issue } of problems) {

@@ -20,6 +20,7 @@ import { kernelPorts } from '../../stack/transport/kernel-ports.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { type PlacedService, placedServices, portsOf } from '../config/services.ts'
+import type { Features } from '../features.ts'
 import { hostPortInUse, rethrowKernelError } from '../network/port-in-use.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
 import type { RunningServices } from './running-services.ts'
@@ -43,14 +44,14 @@ export class KernelServices {
   private readonly services: readonly PlacedService[]
 
   /** Create it before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
-  constructor(runtime: Runtime, machine: Machine, { services }: NodeConfig) {
+  constructor(features: Features, runtime: Runtime, machine: Machine, { services }: NodeConfig) {
     if (!(machine instanceof HostMachine))
       throw new StackError('ERR_NOT_SUPPORTED', "a simulated node has no kernel's sockets", {
         hint: 'leave out "kernel: true"',
       })
     this.machine = machine
     this.hasTrust = trustOf(runtime) !== null
-    this.services = placedServices(services).filter(({ entry }) => kernelAddressOf(entry) !== null)
+    this.services = placedServices(features, services).filter(({ entry }) => kernelAddressOf(entry) !== null)
     this.sockets = new KernelSockets(loopOf(runtime))
     checkUsersOn(runtime)
     this.drivers = {

@@ -14,7 +14,7 @@ import { admitsPlainText } from '../../stack/transport/trust.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import { runningProtocol, runningStates } from '../base/find-running.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
-import { pluginHooks } from '../given-plugins.ts'
+import { hooksOf } from '../features.ts'
 import { announcedAddresses, currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../services/declaration.ts'
@@ -88,7 +88,7 @@ export class RunningServices {
     this.node = node
     this.machine = machine
     this.startsLate = startsLate
-    this.hooks = pluginHooks<RunningHooks>().flatMap(plugin => plugin.aroundServices?.(node) ?? [])
+    this.hooks = hooksOf<RunningHooks>(node.features).flatMap(plugin => plugin.aroundServices?.(node) ?? [])
   }
 
   /**
@@ -173,17 +173,21 @@ export class RunningServices {
 
   private unitsOf(services: ServicesConfig): ServiceUnit[] {
     const { network, runtime } = this.node
-    const units = configured(services).flatMap(({ name, info, options }): ServiceUnit[] => {
-      if (network.startServices !== undefined && info.belongsToNetwork === true) return []
-      if (info.split !== undefined)
-        return Object.entries(info.split(options)).map(([hosted, own]) => {
-          return { name, hosted, info, options: own, isOpen: admitsPlainText(runtime, hosted) }
-        })
-      const ports = [...portsOf(info, options, false), ...portsOf(info, options, true)]
-      const mayOpen =
-        info.usesUdpToo === true || ports.some(port => port.protocol === 'udp' || port.plain === true)
-      return [{ name, hosted: null, info, options, isOpen: mayOpen ? admitsPlainText(runtime, name) : null }]
-    })
+    const units = configured(this.node.features, services).flatMap(
+      ({ name, info, options }): ServiceUnit[] => {
+        if (network.startServices !== undefined && info.belongsToNetwork === true) return []
+        if (info.split !== undefined)
+          return Object.entries(info.split(options)).map(([hosted, own]) => {
+            return { name, hosted, info, options: own, isOpen: admitsPlainText(runtime, hosted) }
+          })
+        const ports = [...portsOf(info, options, false), ...portsOf(info, options, true)]
+        const mayOpen =
+          info.usesUdpToo === true || ports.some(port => port.protocol === 'udp' || port.plain === true)
+        return [
+          { name, hosted: null, info, options, isOpen: mayOpen ? admitsPlainText(runtime, name) : null },
+        ]
+      },
+    )
     return units.filter(unit => this.keys?.includes(keyOf(unit)) ?? true)
   }
 

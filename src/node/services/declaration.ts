@@ -14,6 +14,7 @@ import type { AddressLink } from '../base/address-link.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import type { ModuleState } from '../base/find-running.ts'
 import type { PacketBalancer } from '../base/packet-balancer.ts'
+import type { Features } from '../features.ts'
 import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {
@@ -85,6 +86,8 @@ export interface ServiceContext {
    * and admit callers by the service's rule.
    */
   readonly host: SocketHost
+  /** @internal */
+  readonly features: Features
   /** Name of the node. */
   readonly name: string
   readonly node: ObservedNode
@@ -273,7 +276,8 @@ export interface ServiceInfo<
   addressFor?(options: NoInfer<Options>, port: number): string | undefined
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
-  check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null
+  /** @param hasTrust - whether the node's services speak TLS */
+  check?(options: NoInfer<Options>, node: NodeOutline, hasTrust: boolean): OptionProblem | null
   /**
    * Makes the checks of `start` in a dry run, and changes nothing on the host. Without it, a dry run starts the service
    * on a simulated machine, unless it has `needsRealTime` or `loadsCode`.

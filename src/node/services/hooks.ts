@@ -1,6 +1,7 @@
 /** The hooks with which a plug-in declares its services, and the side effects of its options. */
 
-import { pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf } from '../features.ts'
 import type { NodeOutline, ServiceInfo } from './declaration.ts'
 
 export interface DeclarationHooks {
@@ -37,5 +38,5 @@ export interface OptionEffects {
   readonly choosesWork?: readonly string[]
 }
 
-export const isProtected = (config: NodeOutline): boolean =>
-  pluginHooks<DeclarationHooks>().some(plugin => plugin.protects?.(config))
+export const isProtected = (features: Features, config: NodeOutline): boolean =>
+  hooksOf<DeclarationHooks>(features).some(plugin => plugin.protects?.(config))

@@ -1,6 +1,7 @@
 /** The effects of the core's options, and the hiding of secrets. `OptionEffects` explains each effect. */
 
-import { fromPlugins, pluginHooks } from '../given-plugins.ts'
+import type { Features } from '../features.ts'
+import { hooksOf, perFeatures } from '../features.ts'
 import type { DeclarationHooks, OptionEffects } from './hooks.ts'
 
 type TreePath = readonly string[]
@@ -42,19 +43,21 @@ const CORE_EFFECTS: OptionEffects = {
   foreign: [...pushed('*'), 'links.*.driver', 'protocols.*', 'services.own.*'],
 }
 
-const effectTable = fromPlugins(() => {
+const effectTable = perFeatures(features => {
   const table: Record<string, TreePath[]> = {}
-  const ofPlugins = pluginHooks<DeclarationHooks>().map(plugin => plugin.effects ?? {})
+  const ofPlugins = hooksOf<DeclarationHooks>(features).map(plugin => plugin.effects ?? {})
   for (const effects of [CORE_EFFECTS, ...ofPlugins])
     for (const [effect, keys] of Object.entries<readonly string[]>({ ...effects }))
       table[effect] = [...(table[effect] ?? []), ...keys.map(key => key.split('.'))]
   return table
 })
 
-const optionsOf = (effect: keyof OptionEffects): readonly TreePath[] => effectTable()[effect] ?? []
+const optionsOf = (features: Features, effect: keyof OptionEffects): readonly TreePath[] =>
+  effectTable(features)[effect] ?? []
 
 /** The options that have one of these effects. */
-export const optionsWith = (...effects: (keyof OptionEffects)[]): TreePath[] => effects.flatMap(optionsOf)
+export const optionsWith = (features: Features, ...effects: (keyof OptionEffects)[]): TreePath[] =>
+  effects.flatMap(effect => optionsOf(features, effect))
 
 const SECRET_WORD = '(?:secret|password|passphrase|token|ticket|(?<!public.?)key)'
 const SECRET_NAME = new RegExp(`${SECRET_WORD}s?$`, 'i')
@@ -67,10 +70,10 @@ const URL_PARAMETER = new RegExp(`([?&][\\w-]*${SECRET_WORD}=)([^\\s&#]+)`, 'gi'
 const isBelow = (path: TreePath, key: TreePath): boolean =>
   key.every((word, at) => word === '*' || word === path[at])
 
-const isSecretPlace = (path: TreePath): boolean =>
-  optionsOf('secret').some(key => isBelow(path, key)) ||
-  optionsOf('commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
-  optionsOf('foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
+const isSecretPlace = (features: Features, path: TreePath): boolean =>
+  optionsOf(features, 'secret').some(key => isBelow(path, key)) ||
+  optionsOf(features, 'commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
+  optionsOf(features, 'foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
 
 /** A checked link has its driver's options under `options`, which is no key of a node file. */
 const asWritten = (path: TreePath): TreePath =>
@@ -81,8 +84,13 @@ const isSecretName = (name: string): boolean => SECRET_NAME.test(name)
 /** A number under a plural, as `maxTokens`, counts secrets and is none. */
 const isCount = (path: TreePath): boolean => /s$/i.test(path.at(-1) ?? '')
 
-function textWithoutSecrets(text: string, path: TreePath, hide: (secret: string) => string): string {
-  if (PRIVATE_KEY.test(text) || isSecretPlace(asWritten(path))) return hide(text)
+function textWithoutSecrets(
+  features: Features,
+  text: string,
+  path: TreePath,
+  hide: (secret: string) => string,
+): string {
+  if (PRIVATE_KEY.test(text) || isSecretPlace(features, asWritten(path))) return hide(text)
   const hidden = (_: string, before: string, secret: string): string => before + hide(secret)
   return text.replace(URL_PASSWORD, hidden).replace(URL_PARAMETER, hidden)
 }
@@ -92,11 +100,17 @@ function textWithoutSecrets(text: string, path: TreePath, hide: (secret: string)
  * @param path - the place of `value` in a node file, if it is only a part
  * @param hide - returns the text that stands for a secret
  */
-export function withoutSecrets<T>(value: T, path: TreePath = [], hide = (_: string) => '(secret)'): T {
-  if (typeof value === 'string') return textWithoutSecrets(value, path, hide) as T
-  if (typeof value === 'number' && isSecretPlace(asWritten(path)) && !isCount(path))
+export function withoutSecrets<T>(
+  features: Features,
+  value: T,
+  path: TreePath = [],
+  hide = (_: string) => '(secret)',
+): T {
+  if (typeof value === 'string') return textWithoutSecrets(features, value, path, hide) as T
+  if (typeof value === 'number' && isSecretPlace(features, asWritten(path)) && !isCount(path))
     return hide(`${value}`) as T
-  const inner = (one: unknown, key: string | number) => withoutSecrets(one, [...path, `${key}`], hide)
+  const inner = (one: unknown, key: string | number) =>
+    withoutSecrets(features, one, [...path, `${key}`], hide)
   if (Array.isArray(value)) return value.map(inner) as T
   if (typeof value !== 'object' || value === null) return value
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inner(one, key)])) as T

@@ -2,11 +2,16 @@
 
 import type { ListeningPort } from '../base/listening-port.ts'
 import { type ServicesConfig, servicePlaces } from '../config/services.ts'
+import type { Features } from '../features.ts'
 import { isWireguard, type NodeLink } from '../links/link.ts'
 
 /** Gives each port the name of its service, and lists it once. An RPC server declares only its TCP port. */
-export function namedPorts(open: readonly ListeningPort[], services: ServicesConfig): ListeningPort[] {
-  const declared = [...servicePlaces(services), ...servicePlaces(services, true)]
+export function namedPorts(
+  features: Features,
+  open: readonly ListeningPort[],
+  services: ServicesConfig,
+): ListeningPort[] {
+  const declared = [...servicePlaces(features, services), ...servicePlaces(features, services, true)]
   const named = open.map(one => {
     const same = declared.filter(({ port }) => port === one.port)
     const owner =

@@ -8,6 +8,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type FailedModule, withFailures } from '../base/failed-module.ts'
 import type { ListeningPort } from '../base/listening-port.ts'
 import type { NodeConfig } from '../config/config.ts'
+import type { Features } from '../features.ts'
 import type { NodeLink } from '../links/link.ts'
 import { type LinkStatus, linkStatus } from '../links/link-status.ts'
 import { nameServersOf } from '../links/name-servers.ts'
@@ -83,6 +84,7 @@ interface DescribedStack {
 }
 
 interface DescribedNode extends DescribedStack {
+  readonly features: Features
   readonly config: NodeConfig
   readonly loop: { readonly machine: Machine }
   readonly uptimeSeconds: number
@@ -115,11 +117,11 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     ...(Object.keys(config.replace ?? {}).length > 0 && { replace: config.replace }),
     hosts: config.hosts,
     dns: nameServersOf(config, links.values()),
-    services: withoutSecrets(config.services, ['services']),
+    services: withoutSecrets(node.features, config.services, ['services']),
     ...(Object.keys(unhealthyServices).length > 0 && { unhealthyServices }),
     ...stacks,
     listening: [
-      ...namedPorts(stacks.listening ?? [], config.services),
+      ...namedPorts(node.features, stacks.listening ?? [], config.services),
       ...[...links.values()].flatMap(tunnelPorts),
     ],
   }

@@ -2,8 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { checkNodeConfig } from '../config/config.ts'
-import { Node } from '../node.ts'
+import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { openWatch, watchEarly } from './early-watches.ts'
 import type { TimelineEntry } from './entries.ts'
 import { requestWatch, takeWatchRequests } from './watch-request.ts'
@@ -15,7 +14,10 @@ it('a node keeps its first steps once for each watcher that has asked before its
   requestWatch(control)
   requestWatch(control)
   const onCreated = (node: Node): void => watchEarly(node, takeWatchRequests(control))
-  const node = await Node.start(checkNodeConfig({ version: 1, name: 'a' }), { shim: null, onCreated })
+  const node = await Node.start(checkNodeConfig({ version: 1, name: 'a' }), {
+    shim: null,
+    onCreated,
+  })
   onTestFinished(async () => void (await node.close()))
   const seesStart = (): boolean => {
     const seen: TimelineEntry[] = []

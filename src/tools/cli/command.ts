@@ -3,6 +3,7 @@
  * An entry is data only: a command's code is imported when the command runs, so that startup stays fast.
  */
 
+import type { Features } from '../../node/features.ts'
 import type { Arguments } from './arguments.ts'
 import type { CommandHost } from './command-host.ts'
 import type { Output } from './output.ts'
@@ -26,9 +27,9 @@ export interface TypedLine {
 /** The words that completion offers for an argument or for the value of an option. The command checks them itself. */
 export interface Completable {
   /** Loads the fixed values from the code that declares them. */
-  readonly values?: () => Promise<readonly string[]>
+  readonly values?: (features: Features) => Promise<readonly string[]>
   /** Finds names that depend on the rest of the line, such as the links of its node. If it fails, none is offered. */
-  readonly related?: (line: TypedLine) => Promise<readonly string[]>
+  readonly related?: (line: TypedLine, features: Features) => Promise<readonly string[]>
   /** A path is valid too, so files are offered beside the {@link values}. */
   readonly orFile?: boolean
 }
@@ -124,16 +125,7 @@ export interface CommandSpec {
   readonly isInternal?: boolean
   /** For the command of a plug-in: the name of the command before which it is listed. By default it is the last. */
   readonly before?: string
-  /** Runs without the plug-ins of nodes and labs, and so starts faster. See `CommandHost.loadPlugins`. */
-  readonly isLight?: boolean
-  /** Runs without the plug-ins' hooks for labs. See `CommandHost.loadNodePlugins`. */
-  readonly needsNoLab?: boolean
   readonly load: () => Promise<CommandRun>
-}
-
-/** Sets `isLight` on a whole table. */
-export function light(commands: readonly CommandSpec[]): readonly CommandSpec[] {
-  return commands.map(command => ({ ...command, isLight: true }))
 }
 
 /** A group of commands that share their first word. */

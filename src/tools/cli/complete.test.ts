@@ -7,6 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { HANG_MS } from '../../../test/support/until.ts'
 import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from '../../entry/commands.ts'
+import { FEATURES } from '../../entry/features.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
 import { titled } from '../../stack/host/testing/requirements.ts'
@@ -113,7 +114,7 @@ describe('putnext complete', () => {
     for (const { name, arguments: all = [] } of COMMANDS)
       for (const argument of all)
         if (/^(ACTION|SCENARIO|KIND|STATE|DECISION|FIELD|PART)$/.test(argument.name))
-          expect((await argument.values?.())?.length, `${name} ${argument.name}`).toBeGreaterThan(0)
+          expect((await argument.values?.(FEATURES))?.length, `${name} ${argument.name}`).toBeGreaterThan(0)
   })
 })
 

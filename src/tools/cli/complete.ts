@@ -127,10 +127,8 @@ async function valueOffers(
   host: CommandHost,
 ): Promise<Offers> {
   const { choices = [], values, related, names, orFile } = source ?? {}
-  // Plug-ins add values, such as the actions of `lab fault`.
-  if (values !== undefined || related !== undefined) await host.loadPlugins?.()
-  const fixed = (await values?.()) ?? choices
+  const fixed = (await values?.(await host.features())) ?? choices
   const running = names === undefined ? [] : runningNames(names, host.env)
-  const found = (await related?.(line).catch(() => [])) ?? []
+  const found = (await related?.(line, await host.features()).catch(() => [])) ?? []
   return { words: [...fixed, ...running, ...found].map(word => ({ word })), orFile }
 }

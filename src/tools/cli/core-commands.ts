@@ -1,5 +1,6 @@
 /** The core's commands, and the table that joins them with those of the plug-ins. It imports no command's code. */
 
+import type { Features } from '../../node/features.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
 import type { CommandSpec } from './command.ts'
@@ -11,11 +12,12 @@ import { FILTER_COMMANDS } from './filter/filter-commands.ts'
 import { LAB_COMMANDS } from './lab/lab-commands.ts'
 import { MODULE_COMMANDS } from './module/module-commands.ts'
 import { NODE_COMMANDS } from './node/node-commands.ts'
-import { toolPlugins } from './plugin.ts'
+import { toolHooks } from './plugin.ts'
 import type { CliProgram } from './program.ts'
 import { ROUTE_COMMAND } from './route/route-commands.ts'
 import { RUN_COMMANDS } from './run/run-commands.ts'
 import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
+import { allTopics } from './topics.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { VIEW_COMMANDS } from './view/view-commands.ts'
 import { WG_COMMANDS } from './wg/wg-commands.ts'
@@ -36,7 +38,6 @@ const completion: CommandSpec = {
       text: 'Install fish completion for the current user',
     },
   ],
-  isLight: true,
   load: async () => {
     const { completionScript } = await import('./completion.ts')
     return async ({ args, out }) => {
@@ -58,8 +59,12 @@ const complete: CommandSpec = {
   examples: [
     { command: 'complete -- lab up --mode in', text: 'Complete the value of --mode, which prints inproc' },
   ],
-  isLight: true,
-  load: async () => (await import('./complete.ts')).complete(await wholeProgram()),
+  load:
+    async () =>
+    async (invocation): Promise<undefined> => {
+      const { complete } = await import('./complete.ts')
+      await complete(await wholeProgram(await invocation.host.features()))(invocation)
+    },
 }
 
 export const CORE_COMMANDS: readonly CommandSpec[] = [
@@ -82,9 +87,9 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
 ]
 
 /** Loads the commands of all plug-ins too. */
-export async function wholeProgram(): Promise<Required<CliProgram>> {
+export async function wholeProgram(features: Features): Promise<Required<CliProgram>> {
   const all = [...CORE_COMMANDS]
-  for (const plugin of toolPlugins.get())
+  for (const plugin of toolHooks(features))
     for (const command of (await plugin.commands?.()) ?? []) {
       const at = all.findIndex(({ name }) => name === command.before)
       all.splice(at < 0 ? all.length : at, 0, command)
@@ -94,6 +99,7 @@ export async function wholeProgram(): Promise<Required<CliProgram>> {
     groups: all.flatMap(({ name, groupSummary: summary }) =>
       summary === undefined ? [] : { name: name.split(' ')[0]!, summary },
     ),
+    topics: allTopics(features),
     internal: all.filter(({ isInternal }) => isInternal),
   }
 }

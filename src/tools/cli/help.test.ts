@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../entry/commands.ts'
+import { FEATURES } from '../../entry/features.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 import { allTopics } from './topics.ts'
 
@@ -40,7 +41,7 @@ describe('putnext --help', () => {
 
   it('each first word leads to its commands, and no command is listed twice', async () => {
     const reached: string[] = []
-    for (const word of allTopics().flatMap(({ words }) => words)) {
+    for (const word of allTopics(FEATURES).flatMap(({ words }) => words)) {
       const { code, stdout } = await run(`${word} --help`)
       expect(code, word).toBe(0)
       reached.push(...(stdout.includes(`Usage: putnext ${word} `) ? [word] : commandsIn(stdout)))
@@ -68,7 +69,7 @@ describe('putnext --help --all', () => {
 
   it('has a heading for each topic', async () => {
     const headings = (await run('--help --all')).stdout.match(/^\S.*(?=:$)/gm)
-    expect(headings).toEqual([...allTopics().map(({ title }) => title), 'Options', 'Exit codes'])
+    expect(headings).toEqual([...allTopics(FEATURES).map(({ title }) => title), 'Options', 'Exit codes'])
   })
 
   it('is no option of a group', async () => {

@@ -1,5 +1,6 @@
 /** Generates help text from the command table, with examples first. */
 import { withPackagePaths } from '../../stack/host/package-path.ts'
+import type { Topic } from './command.ts'
 import {
   type CommandSpec,
   GLOBAL_OPTIONS,
@@ -9,7 +10,7 @@ import {
 } from './command.ts'
 import { EXIT_CODES } from './exit-codes.ts'
 import { columns, paragraphs, type Row, wrap } from './text-layout.ts'
-import { allTopics, commandsOf } from './topics.ts'
+import { commandsOf } from './topics.ts'
 
 /** Width of help in a pipe or file, in characters. */
 const PIPE_WIDTH = 80
@@ -144,8 +145,13 @@ export function shortHelp(version: string, width: number): string {
 }
 
 /** Top-level help with `--all`. */
-export function fullHelp(commands: readonly CommandSpec[], version: string, width: number): string {
-  const sections = allTopics().flatMap(topic => {
+export function fullHelp(
+  commands: readonly CommandSpec[],
+  topics: readonly Topic[],
+  version: string,
+  width: number,
+): string {
+  const sections = topics.flatMap(topic => {
     const own = topic.words.flatMap(word => commandsOf(word, commands))
     return list(topic.title, summaryRows(own), width)
   })

@@ -27,8 +27,7 @@ async function fitsAfterNode(command: CommandSpec, word: string, host: CommandHo
   if (REMOTE_ARGUMENTS.includes(next.name)) return !/^\.?\//.test(word) && /[.:]|^localhost$|^\d+$/.test(word)
   if (LOCAL_ARGUMENTS.includes(next.name)) return /[./]/.test(word) && isFileOrFolder(word)
   if (next.values === undefined) return false
-  await host.loadPlugins?.()
-  return (await next.values()).includes(word)
+  return (await next.values(await host.features())).includes(word)
 }
 
 function isFileOrFolder(path: string): boolean {

@@ -1,14 +1,15 @@
-/** All that a plug-in may add to the `putnext` command. `src/entry/tool-plugins.ts` lists such plug-ins. */
+/** All that a feature may add to the `putnext` command. */
+
 import type { NodeConfig } from '../../node/config/config.ts'
-import { type Plugin, pluginList } from '../../node/given-plugins.ts'
+import { type Feature, type Features, hooksOf } from '../../node/features.ts'
 import type { NodeStatus } from '../../node/status/node-status.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
-import type { CommandSpec, Invocation, Topic } from './command.ts'
+import type { CommandSpec, Invocation } from './command.ts'
 import type { CaseResult } from './module/check-report.ts'
 
-export interface ToolPlugin extends Plugin {
-  /** Headings of the help. A topic with the title of one of the core adds its words to that. */
-  readonly topics?: readonly Topic[]
+export interface ToolHooks extends Feature {
+  /** The first words of its commands, by the heading of the help under which they are listed. */
+  readonly topics?: Readonly<Record<string, readonly string[]>>
   /** Further commands and benchmarks. Called unless the command line names a command of the core. */
   commands?(): Promise<readonly CommandSpec[]>
   /** For `node run --dry-run`. */
@@ -28,16 +29,16 @@ export interface DryRun {
   /** The configuration without what the plug-in would need other machines for. */
   readonly config: NodeConfig
   /** Folders that the node will make, by the key whose `directory` they are. */
-  readonly folders: Readonly<Record<string, string | undefined>>
+  readonly folders?: Readonly<Record<string, string | undefined>>
   /** Opens the files that the plug-in reads before the node starts. @throws StackError */
   readonly open?: (directory: string, disk: Disk) => Promise<unknown>
 }
 
 export interface StatusText {
   /** The list of all nodes shows their messages too. */
-  readonly warnings: readonly { readonly message: string; readonly hint?: string }[]
+  readonly warnings?: readonly { readonly message: string; readonly hint?: string }[] | undefined
   /** They follow the line of the services. */
-  readonly lines: readonly string[]
+  readonly lines?: readonly string[] | undefined
 }
 
-export const toolPlugins = pluginList<ToolPlugin>('tool-plugins.ts')
+export const toolHooks = (features: Features): readonly ToolHooks[] => hooksOf(features)

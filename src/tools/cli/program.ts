@@ -5,7 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { interruptionOf } from '../../stack/host/process/interruption.ts'
 import type { Arguments } from './arguments.ts'
-import { type CommandSpec, type GroupSpec, PROGRAM_OPTIONS } from './command.ts'
+import { type CommandSpec, type GroupSpec, PROGRAM_OPTIONS, type Topic } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import {
   EXIT_DONE,
@@ -23,6 +23,8 @@ export interface CliProgram {
   readonly groups: readonly GroupSpec[]
   /** Commands that are not in the help. */
   readonly internal?: readonly CommandSpec[]
+  /** The headings of `--help --all`. */
+  readonly topics?: readonly Topic[]
 }
 
 /** The package's version. */
@@ -96,8 +98,6 @@ export async function runCli(
       return EXIT_DONE
     }
     isSignalExpected = expectsSignal(command, args)
-    if (command.needsNoLab) await host.loadNodePlugins?.()
-    else if (!command.isLight) await host.loadPlugins?.()
     const run = await command.load()
     const returned = (await run({ args, out, signal, host })) ?? undefined
     if (signal.aborted && !keepsCode(returned, out, signal, isSignalExpected))
@@ -213,7 +213,9 @@ async function overview(
   )
   const width = helpWidth(out.columns)
   const programHelp = (): string =>
-    args.flag('all') ? fullHelp(program.commands, version, width) : shortHelp(version, width)
+    args.flag('all')
+      ? fullHelp(program.commands, program.topics ?? [], version, width)
+      : shortHelp(version, width)
   const text = resolved.kind === 'none' ? programHelp() : groupHelp(resolved.group, program.commands, width)
   if (args.flag('help')) {
     out.line(text)

@@ -1,9 +1,11 @@
 /** The headings under which the help and the manual list the commands. */
 
+import type { Features } from '../../node/features.ts'
 import type { CommandSpec, Topic } from './command.ts'
-import { toolPlugins } from './plugin.ts'
+import { toolHooks } from './plugin.ts'
 
-const FIRST: readonly Topic[] = [
+/** In the order of the help. Features add their words to these topics, or bring their own. */
+export const CORE_TOPICS: readonly Topic[] = [
   {
     title: 'Labs and nodes',
     words: ['lab', 'node', 'exec', 'route', 'connections', 'view', 'doctor'],
@@ -20,27 +22,20 @@ const FIRST: readonly Topic[] = [
     title: 'Network tools',
     words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'filter', 'wg'],
   },
-]
-
-const LAST: readonly Topic[] = [
+  ...['RPC and services', 'Replicated stores', 'Batch jobs', 'Security', 'Fleet management'].map(title => ({
+    title,
+    words: [],
+  })),
   { title: 'Simulation and teaching', words: ['sim', 'tcp'] },
   { title: 'Shell', words: ['completion'] },
 ]
 
-let topics: readonly Topic[] | undefined
-
-/** Always the same objects, so that callers can compare them. */
-export const allTopics = (): readonly Topic[] => (topics ??= joinTopics())
-
-/** The topics of the plug-ins come between the core's first and last ones. */
-function joinTopics(): readonly Topic[] {
-  const added = toolPlugins.get().flatMap(plugin => plugin.topics ?? [])
-  const extended = (topic: Topic): Topic => ({
-    ...topic,
-    words: [topic, ...added].flatMap(({ title, words }) => (title === topic.title ? words : [])),
-  })
-  const isNew = ({ title }: Topic): boolean => ![...FIRST, ...LAST].some(topic => topic.title === title)
-  return [...FIRST.map(extended), ...added.filter(isNew), ...LAST.map(extended)]
+export function allTopics(features: Features): Topic[] {
+  const topics = new Map(CORE_TOPICS.map(({ title, words }) => [title, [...words]]))
+  for (const feature of toolHooks(features))
+    for (const [title, words] of Object.entries(feature.topics ?? {}))
+      topics.getOrInsert(title, []).push(...words)
+  return [...topics].flatMap(([title, words]) => (words.length > 0 ? { title, words } : []))
 }
 
 /** The command that is this word, or all that begin with it. */

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../entry/features.ts'
 import { SweepInputs } from './inputs.ts'
 import { planSweep } from './plan.ts'
 
@@ -15,7 +16,7 @@ it('finds a variable whose values all give the same lab', () => {
        links: [{ endpoints: [a, b], impair: { delay: $near, rate: $one } }] }`,
   )
   const plan = planSweep({ near: '1ms,2ms', usual: '3ms,4ms', one: '2mbit' }, [1])
-  const inputs = new SweepInputs(join(folder, 'l.yaml'), { mode: 'sim' })
+  const inputs = new SweepInputs(FEATURES, join(folder, 'l.yaml'), { mode: 'sim' })
   for (const combination of plan.combinations) inputs.labOf(combination)
   expect(inputs.findIdleVariables(plan.values)).toMatchObject([{ place: '--set usual' }])
 })
@@ -35,7 +36,7 @@ it.each([
        defaults: { node: { tcp: { congestion: $cc, receiveBytesMax: $buffer } } }, events: [at 0s: ${events}] }`,
   )
   const plan = planSweep({ cc: 'cubic,bbr', buffer: '1MB,2MB' }, [1])
-  const inputs = new SweepInputs(join(folder, 'l.yaml'), { mode: 'sim' })
+  const inputs = new SweepInputs(FEATURES, join(folder, 'l.yaml'), { mode: 'sim' })
   for (const combination of plan.combinations) inputs.labOf(combination)
   expect([...inputs.findOverriddenVariables(plan.values).keys()]).toEqual(names)
 })

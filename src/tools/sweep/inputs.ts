@@ -4,6 +4,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { type LabFileOptions, parseLab } from '../../lab/file/lab-file.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
@@ -26,6 +27,7 @@ function hashOfFile(path: string): string | null {
 }
 
 export class SweepInputs {
+  private readonly features: Features
   private readonly file: string
   private readonly text: string
   private readonly fileHash: string | null
@@ -48,7 +50,8 @@ export class SweepInputs {
   private readonly named = new Map<string, RunInput>()
   private latest: readonly [Combination, Topology] | null = null
 
-  constructor(file: string, options: LabFileOptions) {
+  constructor(features: Features, file: string, options: LabFileOptions) {
+    this.features = features
     this.file = file
     this.text = readTextFile(file)
     this.fileHash = hashOfFile(file)
@@ -59,7 +62,11 @@ export class SweepInputs {
   /** @throws ConfigError for a wrong lab; StackError if it differs from that of an earlier call */
   labOf(variables: Combination): Topology {
     if (this.latest?.[0] === variables) return this.latest[1]
-    const topology = parseLab(this.file, this.text, { ...this.options, directory: this.directory, variables })
+    const topology = parseLab(this.features, this.file, this.text, {
+      ...this.options,
+      directory: this.directory,
+      variables,
+    })
     const json = JSON.stringify(topology)
     // Without the folder, so that a sweep can go on after its files have moved.
     const hash = sha256(json.replaceAll(`"${this.directory}`, '"'))

@@ -3,8 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import '../../entry/with-plugins.ts'
-import { readLab } from '../../lab/file/lab-file.ts'
+import { readLab } from '../../entry/lab.ts'
 import { SimRunner } from './sim-runner.ts'
 
 const LAB = `version: 1

@@ -1,6 +1,6 @@
 /** A picture names all nodes, segments and impairments, and no box covers another one. */
 import { expect, it } from 'vitest'
-import { parseLab } from '../../lab/file/lab-file.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { drawLab } from './drawing.ts'
 
 const star = Array.from({ length: 12 }, (_, i) => `leaf${i} -- hub`)

@@ -17,8 +17,11 @@ import type { CommandedLab } from './lab-clients.ts'
  * @returns the command's warnings
  * @throws RangeError; the command's StackError
  */
-export function causeFault({ name, topology, directory }: CommandedLab, what: string): Promise<string[]> {
-  const { action, targets, options } = readEvent('at 0s', what, topology)
+export function causeFault(
+  { features, name, topology, directory }: CommandedLab,
+  what: string,
+): Promise<string[]> {
+  const { action, targets, options } = readEvent(features, 'at 0s', what, topology)
   const values = Object.entries(options).map(pair => pair.join('='))
   const words = ['lab', 'fault', '--json', '--lab', name, action, ...targets, ...values]
   const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }

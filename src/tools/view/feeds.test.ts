@@ -7,8 +7,9 @@ import { eventually } from '../../../test/support/eventually.ts'
 import { FollowedFeed, PCAPNG_START } from '../../../test/support/followed-feed.ts'
 import { PORT_FAULTS, PORT_STATES, portStates } from '../../../test/support/traffic-faults.ts'
 import { until } from '../../../test/support/until.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { PlumbingTurns } from '../../lab/base/plumbing-turns.ts'
-import { parseLab } from '../../lab/file/lab-file.ts'
 import { askLab } from '../../lab/inproc/lab-client.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
@@ -33,7 +34,9 @@ async function up(mode: 'sim' | 'inproc') {
   const said: string[] = []
   const say = (text: string): void => void said.push(text)
   const own = new FollowedFeed(
-    mode === 'sim' ? simFeed(topology, { pace: 0, state, say }) : inprocFeed(topology, state, say),
+    mode === 'sim'
+      ? simFeed(FEATURES, topology, { pace: 0, state, say })
+      : inprocFeed(FEATURES, topology, state, say),
   )
   await until(() => said.some(text => text.includes('is up')))
   return { own, topology, directory: new LabDirectory('x', state) }
@@ -42,7 +45,7 @@ async function up(mode: 'sim' | 'inproc') {
 describe('a simulation as fast as possible', () => {
   it('has each fault before its effects, none that failed, and plumbing for each second', async () => {
     const events = '[at 0s: ping a b every=250ms, at 1100ms: kill b for=1s, at 1500ms: kill b]'
-    const feed = new FollowedFeed(fastSimFeed({ ...chain('sim', events), expect: ['skipped'] }, 4))
+    const feed = new FollowedFeed(fastSimFeed(FEATURES, { ...chain('sim', events), expect: ['skipped'] }, 4))
     await feed.ended
     expect(feed.faults).toEqual(['ping a b every=250ms', 'kill b', 'start b'])
     expect(feed.all('fault').map(({ us }) => us)).toEqual([0, 1_100_000, 2_100_000])
@@ -55,7 +58,7 @@ describe('a simulation as fast as possible', () => {
   })
 
   it('taps no packets and no plumbing if they are not wanted', async () => {
-    const simulation = fastSimFeed(chain('sim', '[at 0s: ping a b]'), 2)
+    const simulation = fastSimFeed(FEATURES, chain('sim', '[at 0s: ping a b]'), 2)
     simulation.hasPackets = false
     const feed = new FollowedFeed(simulation)
     await feed.ended
@@ -65,7 +68,7 @@ describe('a simulation as fast as possible', () => {
 
   it('shows the start of each node before the next one starts, so that the page of a large lab moves', async () => {
     const batches: string[][] = []
-    await fastSimFeed(chain('sim'), 0).run(
+    await fastSimFeed(FEATURES, chain('sim'), 0).run(
       entries =>
         void batches.push([...new Set(entries.flatMap(one => (one.type === 'mark' ? one.node : [])))]),
       new AbortController().signal,
@@ -98,7 +101,7 @@ it.each([
     const text = `version: 1\nname: x\nmodules: [./bad.mjs]\nnodes: {a: , b: }
 links: [{endpoints: [a, b], ${keys}}]\nevents: [at 0s: ping a b]`
     const entries: TimelineEntry[] = []
-    const run = fastSimFeed(parseLab('f', text, { directory, mode: 'sim' }), 1).run(
+    const run = fastSimFeed(FEATURES, parseLab('f', text, { directory, mode: 'sim' }), 1).run(
       batch => void entries.push(...batch),
       new AbortController().signal,
     )
@@ -127,7 +130,7 @@ it.each([
   const text = `version: 1\nname: x\nmodules: [./hop.mjs]\nnodes: {a: , b: , c: }
 links: [{endpoints: [a, b], modules: [hop]}, {endpoints: [c, b], impair: {loss: 40%}}]
 events: [at 0s: ping a b every=250ms, at 0s: ping c b every=250ms]`
-  const feed = fastSimFeed(parseLab('f', text, { directory, mode: 'sim' }), 5)
+  const feed = fastSimFeed(FEATURES, parseLab('f', text, { directory, mode: 'sim' }), 5)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)
   const whyLost = (node: string): string => {
@@ -139,8 +142,8 @@ events: [at 0s: ping a b every=250ms, at 0s: ping c b every=250ms]`
 })
 
 it.each([
-  ['recording', (topology: Topology) => fastSimFeed(topology)],
-  ['page', (topology: Topology) => simFeed(topology, { pace: 1_000 })],
+  ['recording', (topology: Topology) => fastSimFeed(FEATURES, topology)],
+  ['page', (topology: Topology) => simFeed(FEATURES, topology, { pace: 1_000 })],
 ])('the %s has the result of a test that ends long after its event', async (_, feedOf) => {
   const text = `version: 1\nname: x\nnodes: {a: , b: }
 links: [{endpoints: [a, b], impair: {delay: 4s}}]\nevents: [at 0s: iperf a b rate=100kbit]`
@@ -157,7 +160,7 @@ it('the end of "for=" stops only its own pings, and is no error if they were sto
     '0s: ping a c for=2s',
     '500ms: stop-ping a c',
   ]
-  const feed = fastSimFeed(chain('sim', `[${events.map(one => `at ${one}`)}]`), 3.5)
+  const feed = fastSimFeed(FEATURES, chain('sim', `[${events.map(one => `at ${one}`)}]`), 3.5)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)
   const findings = timeline.latestFindings()
@@ -195,7 +198,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
   it('gives the warnings of the commands', async () => {
     const { own, directory, topology } = await up(mode)
     const at = { node: 'a', stream: 'eth0', module: 'head' }
-    for (const { controls } of [own, new FollowedFeed(oneProcessFeed(directory, topology))]) {
+    for (const { controls } of [own, new FollowedFeed(oneProcessFeed(FEATURES, directory, topology))]) {
       const push = (loss: unknown) =>
         controls.plumb({ op: 'insert', at, module: 'impair', options: { loss } })
       expect(await push(0.5)).toEqual(['loss: 0.5 is 50%; write 50%'])
@@ -213,7 +216,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
   it('shows the faults of a port, also to a late viewer, and repairs them', async () => {
     const { own, directory, topology } = await up(mode)
     for (const what of PORT_FAULTS) await askLab(directory, what)
-    const feed = oneProcessFeed(directory, topology)
+    const feed = oneProcessFeed(FEATURES, directory, topology)
     const late = new FollowedFeed(feed)
     for (const { entries } of [own, late])
       await eventually(() => portStates(entries, feed.outline)).toEqual(PORT_STATES)
@@ -225,7 +228,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     const { own, directory, topology } = await up(mode)
     const file = join(directory.path, 'notes')
     const at = { node: 'a', stream: 'eth0', module: 'head' }
-    for (const { controls } of [own, new FollowedFeed(oneProcessFeed(directory, topology))]) {
+    for (const { controls } of [own, new FollowedFeed(oneProcessFeed(FEATURES, directory, topology))]) {
       await expect(controls.happen(`reload a file=${file}`)).rejects.toThrow('has no action "reload"')
       const pushed = controls.plumb({ op: 'insert', at, module: 'capture', options: { file } })
       await expect(pushed).rejects.toThrow('could name a file')
@@ -237,7 +240,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     const { own, directory, topology } = await up(mode)
     for (const what of ['cut a--b', 'cut b--c', 'join a--b', 'kill c', 'kill a', 'start a'])
       await askLab(directory, what)
-    const late = new FollowedFeed(oneProcessFeed(directory, topology))
+    const late = new FollowedFeed(oneProcessFeed(FEATURES, directory, topology))
     await late.one('fault')
     await late.controls.happen('partition a b,c')
     await late.one('fault', ({ action }) => action === 'partition')

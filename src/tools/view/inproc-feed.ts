@@ -6,6 +6,7 @@ import { REPORT_MS } from '../../lab/inproc/lab-port.ts'
 import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import { type Feed, originInOneProcess } from './feed.ts'
 import { OwnControls } from './own-controls.ts'
@@ -15,8 +16,13 @@ import { followVerdict } from './verdict-follower.ts'
  * @param state - the state directory in which other commands find the lab. With null, they do not
  * @param say - called with each line of progress
  */
-export function inprocFeed(topology: Topology, state: string | null, say: (text: string) => void): Feed {
-  const controls = new OwnControls('inproc', null)
+export function inprocFeed(
+  features: Features,
+  topology: Topology,
+  state: string | null,
+  say: (text: string) => void,
+): Feed {
+  const controls = new OwnControls(features, 'inproc', null)
   let lastRead = CLEAN_VERDICT
   return {
     outline: outlineOf(topology),
@@ -35,9 +41,9 @@ export function inprocFeed(topology: Topology, state: string | null, say: (text:
           const source = { expect: topology.expect, verdict: async () => (lastRead = lab.verdict()) }
           return followVerdict(source, sink, signal, CLEAN_VERDICT)
         }
-        if (state !== null) await runInForeground(topology, { say, signal, state, watch, onUp })
+        if (state !== null) await runInForeground(features, topology, { say, signal, state, watch, onUp })
         else {
-          const lab = await InprocLab.start(topology, { say, watch })
+          const lab = await InprocLab.open(features, topology, { say, watch })
           await onUp(lab)
           await lab.close()
         }

@@ -19,7 +19,8 @@ const PACKETS_MS = 100
 const COUNTS_MS = 250
 
 const [name, state, option] = process.argv.slice(2)
-const lab = new RunningLab(name!, loadShim(), state)
+// It only reads the kernels, and so needs no feature.
+const lab = new RunningLab([], name!, loadShim(), state)
 const { nodes } = lab.topology
 const view = nodes.map(({ services }) => services['view']).find(Boolean) as { port?: number } | undefined
 const hiddenPort = view === undefined ? -1 : (view.port ?? VIEW_PORT)

@@ -3,10 +3,12 @@ import { isKernelHost } from '../../lab/topology/is-kernel-host.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { NoSuchNode } from '../../node/base/not-found.ts'
 import { ControlClient } from '../../node/control/client.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 /** A running lab, as far as commands and control ports need it. */
 export interface CommandedLab {
+  readonly features: Features
   readonly name: string
   readonly directory: LabDirectory
   readonly topology: Topology

@@ -2,7 +2,8 @@
 /** `from=`, `keep=yes` and `reset` in a simulation, and on its timeline. */
 import { expect, it } from 'vitest'
 import { storiesOf } from '../../../test/support/lab/lab-stories.ts'
-import { parseLab } from '../../lab/file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { simulateLab } from '../../lab/sim/lab.ts'
 import { checkHappening } from './abilities.ts'
 
@@ -28,7 +29,7 @@ it.each([
   [['clear w', 'kill b', 'pause a', 'partition a', 'reset'], 40, AS_WRITTEN],
 ])('after %j a round trip takes %i ms (0: lost)', async (events, ms, shown) => {
   const topology = labWith(...events, 'ping a b')
-  expect((await simulateLab(topology)).traffic[0]!.maxMs).toBeCloseTo(ms, 1)
+  expect((await simulateLab(FEATURES, topology)).traffic[0]!.maxMs).toBeCloseTo(ms, 1)
   const { timeline } = await storiesOf(topology, 6)
   expect(timeline.moment().links['w']!.impair).toEqual(shown)
 })
@@ -48,5 +49,7 @@ it.each([
 ])('refuses %s', (event, message) => expect(() => labWith(event)).toThrow(message))
 
 it.each(['netns', 'inproc', 'sim'] as const)('the page cannot name a file in mode %s', mode => {
-  expect(() => checkHappening(mode, 'impair w keep=yes\ttrace=a.trace')).toThrow('cannot set a trace')
+  expect(() => checkHappening(FEATURES, mode, 'impair w keep=yes\ttrace=a.trace')).toThrow(
+    'cannot set a trace',
+  )
 })

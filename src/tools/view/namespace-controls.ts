@@ -1,5 +1,6 @@
 /** The controls of a lab in namespaces, on one machine or on several. They use commands and control ports. */
 
+import type { Features } from '../../node/features.ts'
 import { WHOLE_NODE } from '../timeline/answers.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { causeFault } from './fault-command.ts'
@@ -10,6 +11,7 @@ import type { LabControls } from './service/shown.ts'
 
 /** @param lab - returns the lab as it is now, since `lab up --reconfigure` changes it */
 export function namespaceControls(
+  features: Features,
   lab: () => CommandedLab,
   pings: PagePings,
   lookAtPlumbing: (node: string) => void,
@@ -23,13 +25,17 @@ export function namespaceControls(
       )
         ? captureNode(lab(), at.node, signal)
         : ofStacks.capture(at, signal),
-    abilities: () => ({ actions: [...actionsOf('netns'), 'ping', 'stop-ping'], canPlumb: true, pace: null }),
+    abilities: () => ({
+      actions: [...actionsOf(features, 'netns'), 'ping', 'stop-ping'],
+      canPlumb: true,
+      pace: null,
+    }),
     happen: async what => {
       if (/^(stop-)?ping /.test(what)) {
         await pings.happen(lab(), what)
         return []
       }
-      checkHappening('netns', what)
+      checkHappening(features, 'netns', what)
       return await causeFault(lab(), what)
     },
     setPace: refusePace,

@@ -65,7 +65,7 @@ export class NamespaceFeed implements Feed {
     this.outline = outlineOf(lab.topology)
     this.mergerOf = mergerOf
     const lookAtPlumbing = (node: string): void => this.followers.get(node)?.lookAtPlumbing()
-    this.controls = namespaceControls(() => this.lab, this.pings, lookAtPlumbing)
+    this.controls = namespaceControls(lab.features, () => this.lab, this.pings, lookAtPlumbing)
   }
 
   get expect(): Feed['expect'] {
@@ -83,7 +83,7 @@ export class NamespaceFeed implements Feed {
   async run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void> {
     while (await this.follow(sink, signal, onOutline !== undefined)) {
       const { name, site, directory } = this.lab
-      this.lab = new RunningLab(name, site.shim, dirname(directory.path))
+      this.lab = new RunningLab(this.lab.features, name, site.shim, dirname(directory.path))
       this.outline = outlineOf(this.lab.topology)
       onOutline!(this.outline)
       sink(finding('the lab has changed, so its timeline begins again'))

@@ -30,7 +30,7 @@ export class PagePings {
 
   /** @param what - `ping A B` or `stop-ping A B` @throws RangeError, StackError */
   async happen(lab: CommandedLab, what: string): Promise<void> {
-    const { action, targets, options } = readEvent('at 0s', what, lab.topology)
+    const { action, targets, options } = readEvent(lab.features, 'at 0s', what, lab.topology)
     const pair = targets.join()
     if (action === 'stop-ping') return void this.running.get(pair)?.kill()
     if (this.running.has(pair)) return

@@ -7,6 +7,7 @@ import { outlineOf } from '../../lab/inspect/outline.ts'
 import { readFault } from '../../lab/kinds/read-fault.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { type Feed, originInOneProcess } from './feed.ts'
@@ -18,7 +19,7 @@ import { followVerdict } from './verdict-follower.ts'
 /** Longest wait for the lab's verdict, in ms. */
 const VERDICT_MS = 10_000
 
-export function oneProcessFeed(directory: LabDirectory, topology: Topology): Feed {
+export function oneProcessFeed(features: Features, directory: LabDirectory, topology: Topology): Feed {
   const { mode } = topology
   const client = labClient(directory)
   // A lab that does not answer has ended, and `run` reports that.
@@ -34,10 +35,10 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
         node => labNodeClient(directory, topology, node),
         node => send('/look', node),
       ),
-      abilities: () => ({ actions: actionsOf(mode), canPlumb: true, pace }),
+      abilities: () => ({ actions: actionsOf(features, mode), canPlumb: true, pace }),
       async happen(what) {
-        checkHappening(mode, what)
-        const { event, words } = readFault(what, topology)
+        checkHappening(features, mode, what)
+        const { event, words } = readFault(features, what, topology)
         return faultWarnings(topology, event, (await askLab(directory, words)).state)
       },
       setPace: given => (mode === 'sim' ? send('/pace', given) : refusePace()),

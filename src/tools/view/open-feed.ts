@@ -3,6 +3,7 @@
 import type { LabHandle } from '../../lab/kinds/lab-handle.ts'
 import { type LabKind, labKind } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import type { Feed } from './feed.ts'
 import type { SimFeedOptions } from './sim-feed.ts'
 
@@ -12,10 +13,10 @@ const namespaceFeed = async (lab: LabHandle): Promise<Feed> =>
 const FEEDS: Readonly<Record<LabKind, (lab: LabHandle) => Promise<Feed>>> = {
   namespaces: namespaceFeed,
   share: namespaceFeed,
-  'one-process': async ({ directory, topology }) =>
-    (await import('./one-process-feed.ts')).oneProcessFeed(directory, topology),
-  machines: async ({ directory, topology }) =>
-    new (await import('./spread-feed.ts')).SpreadFeed(directory, topology),
+  'one-process': async ({ features, directory, topology }) =>
+    (await import('./one-process-feed.ts')).oneProcessFeed(features, directory, topology),
+  machines: async ({ features, directory, topology }) =>
+    new (await import('./spread-feed.ts')).SpreadFeed(features, directory, topology),
 }
 
 /** Follows a lab that is up. */
@@ -27,8 +28,13 @@ export interface StartFeedOptions extends SimFeedOptions {
 }
 
 /** Makes a feed that runs the lab in this process. */
-export async function startFeed(topology: Topology, options: StartFeedOptions = {}): Promise<Feed> {
+export async function startFeed(
+  features: Features,
+  topology: Topology,
+  options: StartFeedOptions = {},
+): Promise<Feed> {
   const { state = null, say = () => {}, simulate } = options
-  if (topology.mode !== 'sim') return (await import('./inproc-feed.ts')).inprocFeed(topology, state, say)
-  return simulate?.(topology) ?? (await import('./sim-feed.ts')).simFeed(topology, options)
+  if (topology.mode !== 'sim')
+    return (await import('./inproc-feed.ts')).inprocFeed(features, topology, state, say)
+  return simulate?.(topology) ?? (await import('./sim-feed.ts')).simFeed(features, topology, options)
 }

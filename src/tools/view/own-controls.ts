@@ -5,12 +5,14 @@ import type { InprocLab } from '../../lab/inproc/inproc-lab.ts'
 import type { LiveLab } from '../../lab/inproc/lab-port.ts'
 import { readFault } from '../../lab/kinds/read-fault.ts'
 import type { LabMode } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { captureOn, plumbOn } from './service/page-joints.ts'
 import type { LabControls, PageJoint, PlumbingChange } from './service/shown.ts'
 
 export class OwnControls implements LabControls {
+  private readonly features: Features
   private readonly mode: LabMode
   private firstPace: number | null
   private running: { readonly live: LiveLab; readonly nodes: InprocLab } | null = null
@@ -19,7 +21,8 @@ export class OwnControls implements LabControls {
   readonly attached: Promise<void> = this.attachment.promise
 
   /** @param pace - null for a lab in real time */
-  constructor(mode: LabMode, pace: number | null) {
+  constructor(features: Features, mode: LabMode, pace: number | null) {
+    this.features = features
     this.mode = mode
     this.firstPace = pace
   }
@@ -40,13 +43,13 @@ export class OwnControls implements LabControls {
   }
 
   abilities(): ReturnType<LabControls['abilities']> {
-    return { actions: actionsOf(this.mode), canPlumb: true, pace: this.pace }
+    return { actions: actionsOf(this.features, this.mode), canPlumb: true, pace: this.pace }
   }
 
   async happen(what: string): Promise<string[]> {
-    checkHappening(this.mode, what)
+    checkHappening(this.features, this.mode, what)
     const { live } = this.lab
-    const { event, words } = readFault(what, live.topology)
+    const { event, words } = readFault(this.features, what, live.topology)
     await live.happen(words)
     live.watch.report()
     return faultWarnings(live.topology, event, live.faultState())

@@ -38,9 +38,13 @@ export async function openPage(shown: Shown, place: PageListenOptions = {}): Pro
     })
   const isLocal = address.startsWith('127.') || address === '::1'
   const ticket = isLocal && !needsTicket ? null : randomBytes(18).toString('base64url')
-  const node = await Node.start(checkNodeConfig({ version: 1, name: 'view', arena: { size: '16MiB' } }), {
-    shim: null,
-  })
+  const node = await Node.open(
+    [],
+    checkNodeConfig([], { version: 1, name: 'view', arena: { size: '16MiB' } }),
+    {
+      shim: null,
+    },
+  )
   const inner = await listenOnNode(
     node.network,
     { port: PAGE_PORT },

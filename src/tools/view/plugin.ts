@@ -1,5 +1,7 @@
 /** The page that a node serves about itself. */
-import type { NodePlugin } from '../../node/plugin.ts'
+
+import type { PacketTextHooks } from '../../lab/keeper/packet-text.ts'
+import type { NodeFeature } from '../../node/plugin.ts'
 import { view } from './service/declaration.ts'
 import type { SelfView, SelfViewOptions } from './service/shown.ts'
 
@@ -16,14 +18,14 @@ declare module '../../node/services/declaration.ts' {
   }
 }
 
-export const pagePlugin: NodePlugin = {
+export const pageFeature: NodeFeature & PacketTextHooks = {
   name: 'page',
-  order: 130,
   aroundServices: node => ({
     context: () => ({
       loadSelfView: async () => (await import('./service/self-view.ts')).viewSelf.bind(null, node),
     }),
   }),
   services: { view },
+  packetTexts: () => import('../timeline/packet/line.ts'),
   effects: { secret: ['services.view.ticket'] },
 }

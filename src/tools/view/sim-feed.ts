@@ -5,6 +5,7 @@ import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import { Simulation, type SimulationReport } from '../../lab/sim/lab.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
 import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
@@ -30,6 +31,7 @@ const describe = (topology: Topology): Pick<Feed, 'outline' | 'origin' | 'expect
 })
 
 function start(
+  features: Features,
   topology: Topology,
   sink: EntrySink,
   say: (text: string) => void,
@@ -41,7 +43,7 @@ function start(
 ): Promise<Simulation> {
   const watch = new LabWatch(topology)
   watch.follow(sink, hasPackets)
-  return Simulation.start(topology, {
+  return Simulation.start(features, topology, {
     say,
     watch,
     ...(rules && { rules }),
@@ -50,12 +52,12 @@ function start(
 }
 
 /** The lab runs until the signal aborts. Its results are summed up when `lab up` would end it. */
-export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed {
+export function simFeed(features: Features, topology: Topology, options: SimFeedOptions = {}): Feed {
   const { pace = 1, state, say = () => {} } = options
-  const controls = new OwnControls('sim', pace)
+  const controls = new OwnControls(features, 'sim', pace)
   const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
     const rules: VerdictRules = { measures: 'nothing', expect: topology.expect }
-    const simulation = await start(topology, sink, say, { site, rules })
+    const simulation = await start(features, topology, sink, say, { site, rules })
     await site?.up(simulation)
     simulation.concludeAtEnd()
     controls.attach(simulation, simulation.lab)
@@ -81,6 +83,7 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
  * @param onReport - called with the results at the end
  */
 export function fastSimFeed(
+  features: Features,
   topology: Topology,
   seconds?: number,
   hasRoom: () => Promise<unknown> = setImmediate,
@@ -92,7 +95,7 @@ export function fastSimFeed(
     controls: null,
     verdict: async () => verdict,
     async run(sink, signal) {
-      const simulation = await start(topology, sink, () => {}, { hasPackets: this.hasPackets })
+      const simulation = await start(features, topology, sink, () => {}, { hasPackets: this.hasPackets })
       let ms = 0
       const runTo = async (endMs: number): Promise<void> => {
         for (; ms < endMs && !signal.aborted; await hasRoom()) {

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { played, received, sent } from '../../../test/support/timeline-entries.ts'
-import { parseLab } from '../../lab/file/lab-file.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { parseLab } from '../../entry/lab.ts'
 import { messagesOf, type RunReply, type RunRequest, send } from '../../lab/machines/messages.ts'
 import { LabJournal } from '../../lab/state/journal.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
@@ -61,7 +62,7 @@ async function watch(end: (directory: LabDirectory, stop: () => void) => void, l
   }
   const shown: TimelineEntry[] = []
   const stopped = new AbortController()
-  await new SpreadFeed(directory, seenFrom(null)).run(entries => {
+  await new SpreadFeed(FEATURES, directory, seenFrom(null)).run(entries => {
     if (shown.push(...entries) !== 2) return
     if (losesMachines) for (const socket of sockets) socket.destroy()
     end(directory, () => stopped.abort())

@@ -10,6 +10,7 @@ import { whyLabEnded } from '../../lab/state/launcher-state.ts'
 import { isAlive } from '../../lab/state/marks.ts'
 import { machineOf } from '../../lab/topology/placement.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { Features } from '../../node/features.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -40,7 +41,7 @@ export class SpreadFeed implements Feed {
   private readonly ended = new AbortController()
   private followers: readonly MachineFollower[] = []
 
-  constructor(directory: LabDirectory, topology: Topology) {
+  constructor(features: Features, directory: LabDirectory, topology: Topology) {
     this.directory = directory
     this.expect = topology.expect
     this.verdict = () =>
@@ -55,8 +56,8 @@ export class SpreadFeed implements Feed {
       if (topology.nodes.some(({ name }) => name === node))
         this.followers[machineOf(topology, node)]?.plumbingOf.add(node)
     }
-    const lab = { name: topology.name, directory, topology }
-    this.controls = namespaceControls(() => lab, this.pings, lookAtPlumbing)
+    const lab = { features, name: topology.name, directory, topology }
+    this.controls = namespaceControls(features, () => lab, this.pings, lookAtPlumbing)
     setMaxListeners(0, this.ended.signal)
   }
 

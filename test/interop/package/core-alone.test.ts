@@ -5,6 +5,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -27,12 +28,11 @@ const COPIED = [
   'tsconfig.json',
   'tsconfig.build.json',
 ]
-/** The files that name the plug-ins and other parts of the layer, one to a line. */
-const LISTS = ['plugins', 'with-node-plugins', 'lab-forward', 'tool-plugins', 'lab-hooks', 'testing']
 const TSC = 'node_modules/typescript/bin/tsc'
 
 const MODULE = `import { writeFileSync } from 'node:fs'
 import { putnext } from 'putnext/streams'
+import { withoutImports } from './without-imports.ts'
 const noting = side => (q, mp) => {
   writeFileSync(new URL(side, import.meta.url), '')
   putnext(q, mp)
@@ -82,13 +82,10 @@ beforeAll(() => {
   mkdirSync(at('build'))
   for (const path of ['node_modules', 'build/putnext.node', 'prebuilds'])
     symlinkSync(PACKAGE_ROOT + path, at(path))
-  for (const list of LISTS.map(name => at(`src/entry/${name}.ts`)))
-    writeFileSync(
-      list,
-      readFileSync(list, 'utf8')
-        .replace(/^export \{[^}]*\} from '.*\/distributed\/.*\n/gm, '')
-        .replace(/^.*(distributed|features\/|signChangesWithTicket).*\n/gm, ''),
-    )
+  for (const name of readdirSync(at('src/entry')).filter(one => one.endsWith('.ts'))) {
+    const path = at(`src/entry/${name}`)
+    writeFileSync(path, withoutImports(readFileSync(path, 'utf8'), /\/(distributed|features)\//))
+  }
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)
   // Without PATH, since the build needs only Node.

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { parse } from 'valibot'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
+import { FEATURES } from '../../../src/entry/features.ts'
 import { servicesSchema } from '../../../src/node/config/services.ts'
 import { ControlPort } from '../../../src/node/control/control.ts'
 import { RunningServices } from '../../../src/node/running/running-services.ts'
@@ -98,7 +99,7 @@ for (const { title, program, reason: absent } of IPERF3_VERSIONS) {
       site = await TcpSite.open()
       const node = site.side.node!
       services = new RunningServices(node)
-      await services.start(parse(servicesSchema(), { iperf: true }), directory)
+      await services.start(parse(servicesSchema(FEATURES), { iperf: true }), directory)
       control = await ControlPort.open(node, { path: join(directory, 'n.sock') })
     })
     afterEach(async () => {

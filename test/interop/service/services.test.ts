@@ -6,9 +6,10 @@ import { join } from 'node:path'
 import { parse } from 'valibot'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
+import { FEATURES } from '../../../src/entry/features.ts'
+import type { Node } from '../../../src/entry/node.ts'
 import { servicesSchema } from '../../../src/node/config/services.ts'
 import { ControlPort } from '../../../src/node/control/control.ts'
-import type { Node } from '../../../src/node/node.ts'
 import { RunningServices } from '../../../src/node/running/running-services.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { type RunOptions, runLine, type Said } from '../../support/cli/run-line.ts'
@@ -42,7 +43,7 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
       mkdirSync(join(directory, 'www'))
       site = await TcpSite.open()
       node = site.side.node!
-      const config = parse(servicesSchema(), {
+      const config = parse(servicesSchema(FEATURES), {
         echo: true,
         discard: true,
         chargen: true,

@@ -1,6 +1,5 @@
 // Programs that use a store of three nodes while these fail. Told to stop, they say what is wrong with what they were answered.
 
-import '../../../dist/with-plugins.js'
 import { Prng } from '../../../dist/base/prng.js'
 import { kernelHost } from '../../../dist/kernel/index.js'
 import { Clients } from '../../../dist/sim/campaign/clients.js'

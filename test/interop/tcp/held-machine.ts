@@ -1,6 +1,6 @@
 /** This host with a clock that only the test moves: a node on a real device, to which a busy machine makes no difference. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Node } from '../../../src/node/node.ts'
+import type { Node } from '../../../src/entry/node.ts'
 import { type Instant, instant } from '../../../src/stack/base/time.ts'
 import { loadShim, type Shim } from '../../../src/stack/host/shim.ts'
 import { HostMachine, letRequestsPass } from '../../../src/stack/machine/host.ts'

@@ -6,7 +6,7 @@
 import { spawnSync } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import * as nodeNet from 'node:net'
-import type { Node } from '../../../src/node/node.ts'
+import type { Node } from '../../../src/entry/node.ts'
 import { createNamespace, deleteNamespace, netnsPath } from '../../../src/stack/host/namespace.ts'
 import { LinkControl } from '../../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'

@@ -1,7 +1,7 @@
 /** A node of ours at a TUN device in the kernel's namespace, with sockets on its stack. */
 import assert from 'node:assert/strict'
-import { checkNodeConfig, type NodeConfigInput } from '../../../src/node/config/config.ts'
-import { Node } from '../../../src/node/node.ts'
+import { checkNodeConfig, Node } from '../../../src/entry/node.ts'
+import type { NodeConfigInput } from '../../../src/node/config/config.ts'
 import { Captures } from '../../../src/node/plumbing/captures.ts'
 import { pushModule } from '../../../src/node/plumbing/plumbing.ts'
 import { netOn } from '../../../src/stack/socket/net/net.ts'

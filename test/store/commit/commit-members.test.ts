@@ -15,9 +15,8 @@ import {
 } from '../../../src/distributed/store/commit/together.ts'
 import { JointTxns } from '../../../src/distributed/store/server/joint-txns.ts'
 import { StoreService } from '../../../src/distributed/store/server/service.ts'
-import { startLab } from '../../../src/lab/sim/start-lab.ts'
-import { World } from '../../../src/lab/sim/world.ts'
-import type { Node } from '../../../src/node/node.ts'
+import type { Node } from '../../../src/entry/node.ts'
+import { startLab, World } from '../../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, storeConfig, text } from '../site.ts'
 
 const PROTOCOLS = ['two-phase', 'e3pc', 'three-phase'] as const

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
 import { commitTogether } from '../../../src/distributed/store/commit/together.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { routerConfig, storeConfig } from '../site.ts'
 
 const SYNC_MS = 10

@@ -9,8 +9,8 @@ import {
   type Share,
   transactTogether,
 } from '../../../src/distributed/store/commit/together.ts'
-import { World } from '../../../src/lab/sim/world.ts'
-import type { Node } from '../../../src/node/node.ts'
+import type { Node } from '../../../src/entry/node.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { seedsOf } from '../../support/run-size.ts'
 import { routerConfig, storeConfig, text } from '../site.ts'

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
 import { transactTogether } from '../../../src/distributed/store/commit/together.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { place, routerConfig, storeConfig, text } from '../site.ts'
 
 /** Lets the next sync of a log fail. */

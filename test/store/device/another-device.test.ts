@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from '../site.ts'
 
 it('one node goes on if the other one dies a second after the device was replaced', async () => {

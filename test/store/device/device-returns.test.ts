@@ -1,7 +1,7 @@
 /** A quorum device that was dead for long, in virtual time: a node that waits for its vote goes on soon after it is back. */
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from '../site.ts'
 
 it('one of two nodes waits for minutes, and leads within seconds', async () => {

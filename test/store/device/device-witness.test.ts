@@ -3,8 +3,8 @@
 import { describe, expect, it } from 'vitest'
 import { WITNESS_PORT } from '../../../src/distributed/store/device/port.ts'
 import { RemoteWitness } from '../../../src/distributed/store/device/remote.ts'
-import { parseLab } from '../../../src/lab/file/lab-file.ts'
-import { Simulation } from '../../../src/lab/sim/lab.ts'
+import { parseLab } from '../../../src/entry/lab.ts'
+import { startSimulation } from '../../support/sim/simulation.ts'
 import { hold, LOOK, verdictOf, vote } from './device-rule.ts'
 
 const LAB = `
@@ -21,7 +21,10 @@ const B = 2n
 
 describe('store/device: a witness', () => {
   it('has one vote for two nodes, keeps it when its machine loses its power, and is no vote while it does not answer', async () => {
-    const lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+    const lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
+      say: () => {},
+      isSilent: true,
+    })
     const { world } = lab
     const address = lab.topology.nodes.find(({ name }) => name === 'w')!.addresses[0]!.split('/')[0]!
     const witnessOf = (name: string): Promise<RemoteWitness> =>

@@ -2,8 +2,7 @@
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
-import { startLab } from '../../../src/lab/sim/start-lab.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { startLab, World } from '../../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, text } from '../site.ts'
 
 it('a witness 600 ms away with TLS gives its vote', async () => {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from '../site.ts'
 
 it.each([
@@ -11,7 +11,10 @@ it.each([
   ['the other one is damaged, and had an entry that was never committed', 300, true],
 ])('%s', async (_, writes, isDamagedThere) => {
   const events: string[] = []
-  const world = new World({ seed: 7, onEvent: (node, { name }) => void events.push(`${node} ${name}`) })
+  const world = new World({
+    seed: 7,
+    onEvent: (node, { name }) => void events.push(`${node} ${name}`),
+  })
   for (const member of [1, 2]) await world.start(memberConfig(member))
   const third = memberConfig(3)
   const witness = { directory: '/votes', port: 7_382 }

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, text } from '../site.ts'
 
 it('who is left has all that was acknowledged, and writes; who missed that waits', async () => {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { beginAnew, readRemains } from '../../../src/distributed/store/journal/anew.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'
 

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { RECOVERY_CASES, type RecoveryId } from '../../../src/distributed/store/journal/cases.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'
 

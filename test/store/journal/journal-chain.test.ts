@@ -4,7 +4,7 @@ import { readWhole } from '../../../src/distributed/base/whole-file.ts'
 import { fileName } from '../../../src/distributed/store/journal/files.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import { readSnapshot } from '../../../src/distributed/store/journal/snapshot.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'
 

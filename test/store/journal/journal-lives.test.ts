@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { KeptFile } from '../../../src/distributed/lecture/election/kept-file.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
+import { World } from '../../../src/entry/sim.ts'
 import type { VirtualDisk } from '../../../src/lab/sim/disk.ts'
-import { World } from '../../../src/lab/sim/world.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'
 

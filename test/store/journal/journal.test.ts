@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Entry } from '../../../src/distributed/store/journal/entries.ts'
 import { Journal, type JournalOptions } from '../../../src/distributed/store/journal/journal.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { StackError } from '../../../src/stack/base/errors.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'

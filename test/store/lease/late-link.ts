@@ -1,6 +1,6 @@
 /** A holder's way to its store, on which it is easy to overestimate how long a lease lasts. */
 import { type StoreApi, StoreClient } from '../../../src/distributed/store/client/client.ts'
-import type { World } from '../../../src/lab/sim/world.ts'
+import type { World } from '../../../src/entry/sim.ts'
 import { StackError } from '../../../src/stack/base/errors.ts'
 
 const CALLS = ['txn', 'grant', 'renew', 'release', 'changes'] as const

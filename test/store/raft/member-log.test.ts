@@ -8,7 +8,7 @@ import {
   type Others,
 } from '../../../src/distributed/store/raft/member-log.ts'
 import { type Members, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
-import { World } from '../../../src/lab/sim/world.ts'
+import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Instant, milliseconds } from '../../../src/stack/base/time.ts'
 import { timersOf } from '../../../src/stack/machine/timers.ts'

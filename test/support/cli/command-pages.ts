@@ -1,5 +1,6 @@
 /** Generates the reference of the commands from their table: docs/reference/cli.md, and one page for each first word. */
 
+import { FEATURES } from '../../../src/entry/features.ts'
 import {
   type ArgumentSpec,
   type CommandSpec,
@@ -179,7 +180,10 @@ function overview(commands: readonly CommandSpec[], groups: readonly GroupSpec[]
       `${capitalised(commandsOf(word, commands)[0]!.summary)}.`
     return `- [\`${word}\`](commands/${word}.md): ${prose(summary)}`
   }
-  const topics = allTopics().flatMap(({ title, words }) => [`### ${title}`, words.map(item).join('\n')])
+  const topics = allTopics(FEATURES).flatMap(({ title, words }) => [
+    `### ${title}`,
+    words.map(item).join('\n'),
+  ])
   return [
     '# The putnext command',
     INTRODUCTION,
@@ -209,7 +213,7 @@ export function commandPages(
   const footer =
     'See also: [all commands](../cli.md), [global options](../cli.md#global-options) and [exit codes](../cli.md#exit-codes).'
   const pages = new Map([['cli.md', page(overview(commands, groups))]])
-  for (const word of allTopics().flatMap(({ words }) => words)) {
+  for (const word of allTopics(FEATURES).flatMap(({ words }) => words)) {
     const group = groups.find(({ name }) => name === word)
     const own = commandsOf(word, commands)
     const body = group === undefined ? section('#', own[0]!, []) : groupPage(group, own)

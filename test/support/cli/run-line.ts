@@ -1,6 +1,7 @@
 /** Runs a command line in the test's own process and gathers what it said. */
 
 import { PassThrough } from 'node:stream'
+import { FEATURES } from '../../../src/entry/features.ts'
 import type { CommandHost } from '../../../src/tools/cli/command-host.ts'
 import { type CliProgram, runCli } from '../../../src/tools/cli/program.ts'
 
@@ -31,7 +32,12 @@ export async function runLine(
 ): Promise<Said> {
   const stdin = new PassThrough()
   stdin.end(options.stdin ?? '')
-  const host = { stdin, ...gather(options.tty === true), env: options.env ?? {} }
+  const host = {
+    features: async () => FEATURES,
+    stdin,
+    ...gather(options.tty === true),
+    env: options.env ?? {},
+  }
   Object.assign(host.stdout, { columns: options.columns })
   host.stdout.on('data', () => options.onOutput?.(host.stdout.text))
   const words = typeof line === 'string' ? line.split(' ').filter(word => word !== '') : line

@@ -1,6 +1,7 @@
 /** A person at a terminal, who runs a command line in the test's own process. */
 import { PassThrough } from 'node:stream'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
+import { FEATURES } from '../../../src/entry/features.ts'
 import { runCli } from '../../../src/tools/cli/program.ts'
 import { HANG_MS } from '../until.ts'
 
@@ -27,6 +28,7 @@ export class Typist {
       this.shown = this.shown.slice(-KEPT)
     })
     const host = {
+      features: async () => FEATURES,
       stdin: this.keyboard,
       stdout: this.screen,
       stderr: this.screen,

@@ -1,10 +1,11 @@
 /** DNS servers that follow a script, on a node in real or in virtual time. */
+
+import type { Node } from '../../../src/entry/node.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from '../../../src/node/dns/constants.ts'
 import { readName } from '../../../src/node/dns/names-text.ts'
 import { DnsQuestion } from '../../../src/node/dns/question.ts'
 import { DnsStreams } from '../../../src/node/dns/streams.ts'
 import { DnsWriter } from '../../../src/node/dns/writer.ts'
-import type { Node } from '../../../src/node/node.ts'
 import { delay } from '../../../src/stack/base/delay.ts'
 
 export interface Asked {

@@ -1,4 +1,6 @@
 /** Runs a lab in virtual time, and gives the causes of its events as the page lists them. */
+
+import { FEATURES } from '../../../src/entry/features.ts'
 import type { Topology } from '../../../src/lab/topology/topology.ts'
 import type { EventKind, ShownEvent } from '../../../src/tools/timeline/answers.ts'
 import { Timeline } from '../../../src/tools/timeline/timeline.ts'
@@ -12,7 +14,7 @@ const lineOf = ({ lane, kind, text }: ShownEvent): string =>
   plain(kind === 'fault' ? text : `${lane} ${text}`)
 
 export async function storiesOf(topology: Topology, seconds: number) {
-  const feed = fastSimFeed(topology, seconds)
+  const feed = fastSimFeed(FEATURES, topology, seconds)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)
   return storiesIn(timeline)

@@ -1,11 +1,11 @@
 /** Runs a lab in virtual time, and collects the marks of its nodes with their causes. */
 
-import { Simulation } from '../../../src/lab/sim/lab.ts'
+import type { Node } from '../../../src/entry/node.ts'
 import { cidrAddress } from '../../../src/lab/topology/addressing.ts'
 import type { Topology } from '../../../src/lab/topology/topology.ts'
-import type { Node } from '../../../src/node/node.ts'
 import type { Mark } from '../../../src/stack/base/mark.ts'
 import { roleMarks } from '../../../src/stack/base/roles.ts'
+import { startSimulation } from '../sim/simulation.ts'
 
 export interface SeenMark extends Mark {
   readonly node: string
@@ -31,7 +31,7 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
     runtime.watcher = { mark, packet() {}, frame() {}, refused() {}, copied() {} }
     roleMarks(runtime).forEach(mark)
   }
-  const simulation = await Simulation.start(topology, { say() {}, ...(isWatched && { onStarted }) })
+  const simulation = await startSimulation(topology, { say() {}, ...(isWatched && { onStarted }) })
   await simulation.runTo(ms)
   const { trace } = await simulation.end()
   return { marks, trace, names }

@@ -1,5 +1,6 @@
 /** Random labs around one link in virtual time, and what an observer at the far ends sees of them. */
-import { startLab } from '../../../src/lab/sim/start-lab.ts'
+
+import { startLab } from '../../../src/entry/sim.ts'
 import { Prng, type Random } from '../../../src/stack/base/prng.ts'
 import {
   dropTail,

@@ -4,14 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { RpcClient, sysAuth } from '../../../src/distributed/rpc/index.ts'
+import { checkNodeConfig, Node } from '../../../src/entry/node.ts'
 import { MountV3Client } from '../../../src/features/nfs/service/protocol/mount3-types.ts'
 import {
   type NfsFh3,
   NfsV3Client,
   type Sattr3,
 } from '../../../src/features/nfs/service/protocol/nfs3-types.ts'
-import { checkNodeConfig } from '../../../src/node/config/config.ts'
-import { Node } from '../../../src/node/node.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 
 export const NOTHING_SET: Sattr3 = {

@@ -3,12 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { checkNodeConfig, Node } from '../../../src/entry/node.ts'
 import { Files, type FilesOptions } from '../../../src/features/nfs/client/index.ts'
 import { NfsFailure } from '../../../src/features/nfs/service/failure.ts'
 import { Nfsstat3 } from '../../../src/features/nfs/service/protocol/nfs3-types.ts'
 import { NfsServer } from '../../../src/features/nfs/service/server.ts'
-import { checkNodeConfig } from '../../../src/node/config/config.ts'
-import { Node } from '../../../src/node/node.ts'
 import { instant } from '../../../src/stack/base/time.ts'
 import { HostMachine } from '../../../src/stack/machine/host.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
@@ -36,7 +35,10 @@ export class Served {
   static async start(leaseMs = 900): Promise<Served> {
     const arena = new Arena({ sizeBytes: 64 * 1024 * 1024, poison: true })
     const machine = new HostMachine(null)
-    const node = await Node.start(checkNodeConfig({ version: 1, name: 'files' }), { arena, machine })
+    const node = await Node.start(checkNodeConfig({ version: 1, name: 'files' }), {
+      arena,
+      machine,
+    })
     const served = new Served(leaseMs, node, machine)
     await served.serve()
     return served

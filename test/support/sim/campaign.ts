@@ -1,4 +1,4 @@
 /** A script that runs campaigns, in which a test plants a mistake. */
-import '../../../src/entry/with-plugins.ts'
 
+export { FEATURES } from '../../../src/entry/features.ts'
 export { runCampaign } from '../../../src/features/store/lab/campaign/run.ts'

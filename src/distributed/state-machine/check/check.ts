@@ -1,6 +1,7 @@
 /** Checks a state machine, seed by seed: first alone, where mistakes can be named, and then as a group under faults. */
 import { Turns } from '../../../lab/base/turns.ts'
 import { parseSeeds, type SeedList, seedsIn, shardOf } from '../../../lab/sim/seeds.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { copySite, withPlace } from '../../../stack/base/user-code.ts'
@@ -69,6 +70,7 @@ export function seedsToCheck(env: NodeJS.Dict<string>, seeds: number | readonly 
  * @throws StackError `ERR_BAD_ARGUMENT`; the reason of the signal
  */
 export async function findMistake(
+  features: Features,
   machine: StateMachine,
   seeds: SeedList,
   options: Omit<StateMachineCheckOptions, 'seeds'>,
@@ -97,7 +99,7 @@ export async function findMistake(
       seed = one
       signal?.throwIfAborted()
       watched(timeoutMs, () => rehearsals.run(one))
-      const run = await turns.take(() => runGroup(subject, one, former))
+      const run = await turns.take(() => runGroup(features, subject, one, former))
       watched(timeoutMs, () => judgeGroup(run.versions, run))
       report.faults += run.faults
       report.answered += run.history.filter(({ type }) => type === 'ok').length
@@ -114,6 +116,7 @@ export async function findMistake(
 
 /** The work of `checkStateMachine`. */
 export async function checkOrReject(
+  features: Features,
   machine: StateMachine,
   options: StateMachineCheckOptions,
 ): Promise<StateMachineCheckReport> {
@@ -121,7 +124,12 @@ export async function checkOrReject(
   for (const key of Object.keys(options))
     if (!(KEYS as string[]).includes(key))
       refuse(`checkStateMachine has no option "${key}"; ${didYouMean(key, KEYS)}`)
-  const { failure, ...report } = await findMistake(machine, seedsToCheck(process.env, options.seeds), options)
+  const { failure, ...report } = await findMistake(
+    features,
+    machine,
+    seedsToCheck(process.env, options.seeds),
+    options,
+  )
   if (failure === null) return report
   const { mistake, seed } = failure
   // Test runners print only the message.

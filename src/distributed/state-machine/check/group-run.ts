@@ -5,6 +5,7 @@ import { Simulation } from '../../../lab/sim/lab.ts'
 import { World } from '../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
+import type { Features } from '../../../node/features.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
@@ -39,13 +40,13 @@ const RECOVERY = { withinMs: 120_000, pauseMs: 50 }
 
 let parsed: Topology | undefined
 
-function theLab(): Topology {
+function theLab(features: Features): Topology {
   const links = [...MEMBERS, ...CLIENT_NODES].flatMap((one, at) =>
     MEMBERS.slice(0, at).map(other => `${other} -- ${one}`),
   )
   const nodes = Object.fromEntries([...MEMBERS, ...CLIENT_NODES].map(name => [name, {}]))
   const lab = { version: 1, name: 'check', defaults: { link: { impair: { delay: '2ms' } } }, nodes, links }
-  parsed ??= parseLab('check', JSON.stringify(lab), { mode: 'sim' })
+  parsed ??= parseLab(features, 'check', JSON.stringify(lab), { mode: 'sim' })
   return parsed
 }
 
@@ -58,6 +59,7 @@ const endsOperator = ({ action, targets }: LabEvent): boolean =>
  * @throws Mistake if the group does not recover
  */
 export async function runGroup(
+  features: Features,
   subject: Subject,
   seed: number,
   former: Subject | null = null,
@@ -65,10 +67,10 @@ export async function runGroup(
   const upgrades = seed % 2 === 1
   const roundsAtMs = upgrades ? [CALM_MS, CALM_MS + FAULTS_MS] : [CALM_MS]
   const versions = new SubjectVersions(subject, upgrades ? former : null)
-  const lab = theLab()
+  const lab = theLab(features)
   const addressOf = (name: string): string => cidrAddress(nodeOf(lab, name).addresses[0]!)
   const randomFor = (part: string): Random => new Prng(seedOf(seed, part))
-  const world = new World({ seed })
+  const world = new World(features, { seed })
   const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
   const ledgered = new LedgeredMachine(versions)
   const members = new SimulatedMembers(ledgered.releases[0], addressOf)
@@ -86,6 +88,7 @@ export async function runGroup(
       .map(fault => ({ ...fault, atMs: fault.atMs + fromMs })),
   )
   const simulation = await Simulation.start(
+    features,
     { ...lab, seed, events },
     {
       world,

@@ -1,5 +1,6 @@
 /** Gives a stack its `Trust`. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { tryTlsShim } from '../../../stack/host/tls-shim.ts'
 import { getq, putq, qenable } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
@@ -26,7 +27,6 @@ import {
   type TlsSession,
 } from './session.ts'
 import { shimEngine } from './shim-engine.ts'
-import { tryTlsShim } from './tls-shim.ts'
 
 /** Shortest time between two log lines about the same kind of fault, in µs. The counters have all of them. */
 const LOG_PAUSE_US = 1_000_000

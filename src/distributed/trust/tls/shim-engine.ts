@@ -2,6 +2,14 @@
 import { constants } from 'node:os'
 import { StackError } from '../../../stack/base/errors.ts'
 import {
+  STATUS_CONSUMED,
+  STATUS_KEPT,
+  STATUS_MORE,
+  STATUS_WORDS,
+  type TlsHandle,
+  type TlsShim,
+} from '../../../stack/host/tls-shim.ts'
+import {
   type CertificateAlert,
   CIPHERS,
   type EngineFacts,
@@ -11,14 +19,6 @@ import {
   SUITES,
   type TlsEngine,
 } from './engine.ts'
-import {
-  STATUS_CONSUMED,
-  STATUS_KEPT,
-  STATUS_MORE,
-  STATUS_WORDS,
-  type TlsHandle,
-  type TlsShim,
-} from './tls-shim.ts'
 
 const { EAGAIN, EPIPE } = constants.errno
 /** The `X509_V_ERR` number that makes OpenSSL send each alert. */

@@ -1,5 +1,5 @@
 /** Declarations of the commands for audit logs; see {@link CommandSpec}. */
-import { type ArgumentSpec, type CommandSpec, light, NODE } from '../../../tools/cli/command.ts'
+import { type ArgumentSpec, type CommandSpec, NODE } from '../../../tools/cli/command.ts'
 
 const LOG: ArgumentSpec = {
   name: 'LOG',
@@ -86,4 +86,4 @@ const auditHead: CommandSpec = {
   load: async () => (await import('./audit.ts')).auditHead,
 }
 
-export const AUDIT_COMMANDS = light([auditShow, auditVerify, auditHead])
+export const AUDIT_COMMANDS: readonly CommandSpec[] = [auditShow, auditVerify, auditHead]

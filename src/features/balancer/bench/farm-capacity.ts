@@ -8,6 +8,7 @@ import { RpcClient } from '../../../distributed/rpc/client/client.ts'
 import { RpcServer } from '../../../distributed/rpc/server/server.ts'
 import { rpcHandler } from '../../../distributed/rpc/stub-types.ts'
 import { XdrOpaque } from '../../../distributed/rpc/xdr/index.ts'
+import type { Features } from '../../../node/features.ts'
 import { BLOB_CALL, PORT_RPC } from '../../rpc/bench/rpc-program.ts'
 import { balancer } from '../service/declaration.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
@@ -62,12 +63,13 @@ const QUEUE_PACKETS = 20_000
  * @throws the signal's abort reason
  */
 export async function farmCapacity(
+  features: Features,
   mode: FarmMode,
   sizes: readonly number[],
   costs: FarmCosts = FARM_COSTS,
   signal?: AbortSignal,
 ): Promise<Capacity[]> {
-  const farm = new CapacityFarm(mode, costs)
+  const farm = new CapacityFarm(features, mode, costs)
   const found: Capacity[] = []
   await farm.begin()
   for (const servers of sizes) {
@@ -80,12 +82,13 @@ export async function farmCapacity(
 }
 
 class CapacityFarm {
-  private readonly farm = new FarmWorld()
+  private readonly farm: FarmWorld
   private readonly mode: FarmMode
   private readonly costs: FarmCosts
   private readonly servers: RpcServer[] = []
 
-  constructor(mode: FarmMode, costs: FarmCosts) {
+  constructor(features: Features, mode: FarmMode, costs: FarmCosts) {
+    this.farm = new FarmWorld(features)
     this.mode = mode
     this.costs = costs
   }

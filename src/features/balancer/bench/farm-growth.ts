@@ -3,6 +3,7 @@
  * not.
  */
 
+import type { Features } from '../../../node/features.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { OnProgress } from '../../../tools/bench/harness/progress.ts'
 import { type BenchRequirement, once } from '../../../tools/bench/harness/requirements.ts'
@@ -37,6 +38,7 @@ export interface Growth {
 
 /** One round is enough, because virtual time is deterministic. @throws the signal's abort reason */
 export async function measureGrowth(
+  features: Features,
   signal?: AbortSignal,
   onProgress: OnProgress = () => {},
   sizes: readonly number[] = SIZES,
@@ -45,7 +47,7 @@ export async function measureGrowth(
   const requirements: BenchRequirement[] = []
   for (const mode of ['nat', 'direct'] as const) {
     onProgress(`capacity: ${MODES[mode]}, up to ${sizes.at(-1)} servers`)
-    const found = await farmCapacity(mode, sizes, FARM_COSTS, signal)
+    const found = await farmCapacity(features, mode, sizes, FARM_COSTS, signal)
     arms.push(...found.map(one => armOf(mode, one)))
     const name = `capacity: ${mode}, of linear growth until something else is full`
     requirements.push(once(name, { atLeast: LINEAR }, '', leastGrowth(found)))

@@ -3,6 +3,7 @@
 import { World, type WorldOptions } from '../../../lab/sim/world.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
+import type { Features } from '../../../node/features.ts'
 import type { Node } from '../../../node/node.ts'
 
 /** Nodes per switch. */
@@ -15,17 +16,17 @@ export const serverAddress = (number: number): string => `10.0.0.${number}`
 
 export type FarmNode = Partial<NodeConfigInput> & { readonly link?: object }
 
-export class FarmWorld {
-  readonly world: World
+export class FarmWorld<Made extends Node = Node> {
+  readonly world: World<Made>
   private readonly plugged = [0, 0]
 
-  constructor(options: WorldOptions = {}) {
-    this.world = new World(options)
+  constructor(features: Features, options: WorldOptions = {}) {
+    this.world = new World(features, options)
   }
 
-  private start(name: string, more: object): Promise<Node> {
+  private start(name: string, more: object): Promise<Made> {
     const config = { version: 1, name, from: 'anyone', arena: { size: '4MiB' }, control: false, ...more }
-    return this.world.start(checkNodeConfig(config as unknown as NodeConfigInput))
+    return this.world.start(checkNodeConfig(this.world.features, config as unknown as NodeConfigInput))
   }
 
   /** Creates the two switches with all their ports. */
@@ -44,7 +45,7 @@ export class FarmWorld {
   }
 
   /** Adds a node to the Ethernet. */
-  add(name: string, address: string, { link = {}, ...more }: FarmNode = {}): Promise<Node> {
+  add(name: string, address: string, { link = {}, ...more }: FarmNode = {}): Promise<Made> {
     const number = this.plugged[0]! < PER_SWITCH ? 0 : 1
     const wire = `w${number}.${this.plugged[number]!++}`
     const eth0 = { name: 'eth0', driver: 'wire', wire, ethernet: true, addresses: [`${address}/24`], ...link }

@@ -1,5 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
 import { runOf } from '../../../tools/bench/report/run.ts'
 import { runText } from '../../../tools/bench/report/tables.ts'
 import { run } from './farm.ts'
@@ -8,11 +9,11 @@ import { leastGrowth } from './farm-growth.ts'
 
 describe('bench/farm', () => {
   it('packets pass with a balancer and without one, and are compared', async () => {
-    const report = await run({ rounds: 1, seconds: 0.05, warmupSeconds: 0, only: ['packets'] })
+    const report = await run(FEATURES, { rounds: 1, seconds: 0.05, warmupSeconds: 0, only: ['packets'] })
     expect(report.scenarios[0]!.arms.map(({ name }) => name)).toEqual(['forward', 'direct', 'nat'])
     expect(report.requirements).toHaveLength(2)
     expect(runText(runOf(report))).toMatch(/balancer, direct return +[0-9,]+/)
-    await expect(run({ only: ['speed'] })).rejects.toThrow('no scenario "speed"')
+    await expect(run(FEATURES, { only: ['speed'] })).rejects.toThrow('no scenario "speed"')
   })
 
   it.each([
@@ -20,7 +21,7 @@ describe('bench/farm', () => {
     ['link', { linkBits: 50_000_000 }, [1, 4]],
     ['balancer', { packetUs: 100 }, [1, 4]],
   ] as const)('capacity is linear until something is full, here the %s', async (part, costs, sizes) => {
-    const found = await farmCapacity('nat', sizes, { ...FARM_COSTS, ...costs })
+    const found = await farmCapacity(FEATURES, 'nat', sizes, { ...FARM_COSTS, ...costs })
     expect(found.map(({ bottleneck }) => bottleneck)).toEqual([...sizes.slice(1).map(() => 'servers'), part])
     expect(leastGrowth(found)).toBeGreaterThan(0.95)
     expect(found[0]!.requestsPerSecond).toBeCloseTo(1_000_000 / FARM_COSTS.requestUs, -2)

@@ -2,6 +2,8 @@
  * `putnext bench farm`: compares packets per second through a balancer with plain forwarding on the same node. It uses
  * no device, whose cost would hide the difference. Also measures a whole farm's throughput in virtual time.
  */
+
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { instant } from '../../../stack/base/time.ts'
@@ -201,7 +203,7 @@ function packetsScenario(): Measured {
 const SCENARIOS = ['packets', 'capacity'] as const
 
 /** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
-export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
+export async function run(features: Features, options: ScenarioOptions = {}): Promise<SuiteReport> {
   const { rounds = ROUNDS, seconds = SECONDS, warmupSeconds = WARMUP_SECONDS, only = SCENARIOS } = options
   if (!(rounds >= 1) || !(seconds > 0))
     throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round, and time')
@@ -215,7 +217,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const place = 'in one process, without a device'
   const report = await reportScenarios('farm', scenarios, place, seconds + warmupSeconds, given)
   if (!only.includes('capacity')) return report
-  const growth = await measureGrowth(options.signal, options.onProgress)
+  const growth = await measureGrowth(features, options.signal, options.onProgress)
   return {
     ...report,
     scenarios: [...report.scenarios, growth.report],

@@ -1,5 +1,14 @@
 /** Declaration of `putnext farm`; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE } from '../../../tools/cli/command.ts'
+
+import {
+  CHECK,
+  DECIDE,
+  measuring,
+  ROUNDS,
+  scenarios,
+  seconds,
+} from '../../../tools/cli/bench/bench-options.ts'
+import { type CommandSpec, NODE } from '../../../tools/cli/command.ts'
 
 const farm: CommandSpec = {
   name: 'farm',
@@ -58,4 +67,28 @@ const farm: CommandSpec = {
   load: async () => (await import('./farm.ts')).farm,
 }
 
-export const BALANCER_COMMANDS = light([farm])
+const benchFarm: CommandSpec = {
+  name: 'bench farm',
+  before: 'bench modules',
+  summary: 'benchmark the load balancer, and how it scales from 1 to 100 servers',
+  description:
+    'The benchmark runs in one process and needs no device. It has two scenarios:\n\n' +
+    '- packets: the cost of balancing one small TCP segment, with 4,096 connections and 100 ' +
+    "backends. The balancer's two modes, direct server return and NAT, are each compared with " +
+    'forwarding the segment without load balancing.\n' +
+    '- capacity: how many requests 1 to 100 simulated servers can answer, and where the bottleneck ' +
+    'is. This scenario runs only once, regardless of --rounds.\n\n' +
+    'For the method, see docs/benchmarks.md.',
+  arguments: [scenarios(() => import('../bench/farm.ts'))],
+  options: { rounds: ROUNDS, seconds: seconds('1'), decide: DECIDE, check: CHECK },
+  examples: [
+    { command: 'bench farm', text: 'Run both scenarios (needs no root, takes about a minute)' },
+    { command: 'bench farm capacity', text: 'Run only the scenario "capacity"' },
+  ],
+  load: measuring(async features => {
+    const farm = await import('../bench/farm.ts')
+    return { ...farm, run: farm.run.bind(null, features) }
+  }),
+}
+
+export const BALANCER_COMMANDS: readonly CommandSpec[] = [farm, benchFarm]

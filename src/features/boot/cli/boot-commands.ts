@@ -132,7 +132,6 @@ const bootImage: CommandSpec = {
       text: 'Use a kernel unpacked with "dpkg-deb -x FILE.deb linux", and add a RAID driver',
     },
   ],
-  isLight: true,
   load: async () => (await import('./boot-image.ts')).bootImage,
 }
 
@@ -153,7 +152,6 @@ const bootLeases: CommandSpec = {
       text: 'List the leases, for example to find the MAC address of a new machine',
     },
   ],
-  isLight: true,
   load: async () => (await import('./boot-leases.ts')).bootLeases,
 }
 

@@ -1,6 +1,7 @@
 /** The first run of `putnext node boot`: reads the options of a machine that is no node yet. */
 
 import { readKeyWord } from '../../../distributed/trust/signatures/key-word.ts'
+import type { Features } from '../../../node/features.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
 import { stableMac } from '../../../stack/host/stable-mac.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
@@ -13,9 +14,9 @@ import { bootLink, cardMac, firstBoot } from '../first-boot.ts'
 
 const TIMEOUT_MS = 120_000
 
-export function enrolMachine(invocation: Invocation, directory: string): Promise<void> {
+export function enrolMachine(features: Features, invocation: Invocation, directory: string): Promise<void> {
   const { args, out, signal } = invocation
-  return firstBoot(enrolmentOf(invocation, directory), {
+  return firstBoot(features, enrolmentOf(invocation, directory), {
     device: args.string('device'),
     timeoutMs: args.number('timeout') ?? TIMEOUT_MS,
     signal,

@@ -11,9 +11,10 @@ export const nodeBoot: CommandRun = async invocation => {
   await invocation.out.beginDaemon()
   const directory = resolve(invocation.args.string('directory') ?? defaultDirectory(invocation))
   const file = join(directory, NODE_FILE)
+  const features = await invocation.host.features()
   if (existsSync(file)) invocation.out.note(`booting from ${file}; to join anew, remove ${directory}`)
   else {
-    await (await import('./first-boot.ts')).enrolMachine(invocation, directory)
+    await (await import('./first-boot.ts')).enrolMachine(features, invocation, directory)
     invocation.out.note(`wrote ${file}`)
   }
   return (

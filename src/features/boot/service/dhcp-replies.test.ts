@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { dhcpReply, dhcpRequest, IPXE, octets, pxe, type RawDhcp } from '../../../../test/support/boot.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../../node/config/config.ts'
+import { checkNodeConfig } from '../../../entry/node.ts'
+import type { NodeConfigInput } from '../../../node/config/config.ts'
 import { emitServerMessage, readClientMessage } from './dhcp-message.ts'
 import { replyTo } from './dhcp-replies.ts'
 import { LeaseTables } from './lease-file.ts'

@@ -34,7 +34,14 @@ export const nodeName = (node: number): string => `n${node + 1}`
 
 function start(world: World, name: string, size: string, more: object): Promise<Node> {
   return world.start(
-    checkNodeConfig({ version: 1, from: 'anyone', name, control: false, arena: { size }, ...more }),
+    checkNodeConfig(world.features, {
+      version: 1,
+      from: 'anyone',
+      name,
+      control: false,
+      arena: { size },
+      ...more,
+    }),
   )
 }
 

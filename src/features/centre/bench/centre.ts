@@ -5,6 +5,7 @@
 
 import { RpcClient } from '../../../distributed/rpc/client/client.ts'
 import { World } from '../../../lab/sim/world.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { sendCommand } from '../service/client/command.ts'
 import type { CentreOverview } from '../service/protocol/overview.ts'
@@ -79,11 +80,14 @@ function meterProcessor(world: World, name: string): { isOn: boolean; totalUs: n
   return meter
 }
 
-export async function measureCentre(options: CentreBenchOptions): Promise<CentreBenchReport> {
+export async function measureCentre(
+  features: Features,
+  options: CentreBenchOptions,
+): Promise<CentreBenchReport> {
   const { nodes, signal, onProgress } = options
   /** Time at which each node has applied the last change. */
   const appliedMs = new Map<string, number>()
-  const world: World = new World({
+  const world: World = new World(features, {
     onEvent(node, { name }) {
       if (name === 'centre.applied') appliedMs.set(node, world.nowMs)
     },

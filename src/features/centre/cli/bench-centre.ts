@@ -7,10 +7,16 @@ import { type ChangeRound, measureCentre, REACH_LIMIT_MS } from '../bench/centre
 
 const ms = (value: number): string => `${Math.round(value)} ms`
 
-export const benchCentre: CommandRun = async ({ args, out, signal }) => {
+export const benchCentre: CommandRun = async ({ host, args, out, signal }) => {
   const nodes = args.number('nodes') ?? 1_000
   const rounds = args.number('rounds') ?? 3
-  const report = await measureCentre({ nodes, rounds, signal, onProgress: text => out.progress(text) })
+  const features = await host.features()
+  const report = await measureCentre(features, {
+    nodes,
+    rounds,
+    signal,
+    onProgress: text => out.progress(text),
+  })
   out.progressDone()
   const rowOf = ({ firstMs, medianMs, lastMs, processorMs }: ChangeRound, index: number): string[] => [
     ...[`${index + 1}`, ms(firstMs), ms(medianMs), ms(lastMs)],

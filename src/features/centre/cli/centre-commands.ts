@@ -1,6 +1,6 @@
 /** Declarations of the `putnext centre` commands; see {@link CommandSpec}. */
 
-import { type CommandSpec, light } from '../../../tools/cli/command.ts'
+import type { CommandSpec } from '../../../tools/cli/command.ts'
 import { NODE_TROUBLES } from '../service/protocol/overview.ts'
 import { CENTRE_OPTIONS } from './centre-options.ts'
 
@@ -98,4 +98,4 @@ const forget: CommandSpec = {
   load: async () => (await import('./centre.ts')).centreForget,
 }
 
-export const CENTRE_COMMANDS = light([status, nodes, forget])
+export const CENTRE_COMMANDS: readonly CommandSpec[] = [status, nodes, forget]

@@ -9,6 +9,7 @@ import { freePort } from '../../../../test/support/free-port.ts'
 import { TestAuthority } from '../../../../test/support/trust.ts'
 import { until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
+import { FEATURES } from '../../../entry/features.ts'
 import { kernelHost } from '../../../stack/kernel/host.ts'
 import { openCentreLink } from '../service/client/link.ts'
 import type { Report } from '../service/protocol/messages.ts'
@@ -61,7 +62,7 @@ describe('putnext centre', () => {
     expect(await run('centre status --nodes 1')).toMatchObject({ code: 3 })
 
     await using host = kernelHost({})
-    const link = openCentreLink(host, [`127.0.0.1:${port}`])
+    const link = openCentreLink(FEATURES, host, [`127.0.0.1:${port}`])
     await link.follow(REPORT, new AbortController().signal).finally(() => link.close())
     // A new centre counts the node as absent at once.
     await stop()

@@ -99,7 +99,10 @@ class NodeProcessSupervisor {
       ? await this.liveInChild(unpacked ?? `${PACKAGE_ROOT}dist/cli/main.js`, control)
       : await runLife(this.plan, {
           signal: control.stop,
-          ...(await lifeOf(this.plan.config, images, { ...control, memoryBytes: process.memoryUsage.rss })),
+          ...(await lifeOf(this.plan.features, this.plan.config, images, {
+            ...control,
+            memoryBytes: process.memoryUsage.rss,
+          })),
           onStarted: control.started,
           onReady: node => {
             if (!hasCaughtUp(node)) return

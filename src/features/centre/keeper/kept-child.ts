@@ -59,6 +59,7 @@ class KeptChild {
       const outcome = await runLife(plan, {
         signal: AbortSignal.any([signal, this.stop.signal]),
         ...(await lifeOf(
+          plan.features,
           plan.config,
           images,
           {

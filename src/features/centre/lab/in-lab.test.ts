@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../../../lab/file/lab-file.ts'
+import { parseLab } from '../../../entry/lab.ts'
 
 const labOf = (centre: string, more = '') =>
   parseLab(

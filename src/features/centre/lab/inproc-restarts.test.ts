@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
-import { parseLab } from '../../../lab/file/lab-file.ts'
-import { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { InprocLab, parseLab } from '../../../entry/lab.ts'
+import { checkNodeConfig } from '../../../entry/node.ts'
 import { ThisProcess } from '../../../lab/inproc/node-place.ts'
 import { StartQueue } from '../../../lab/inproc/start-queue.ts'
-import { checkNodeConfig } from '../../../node/config/config.ts'
 import { RemoteAuthority } from '../../trust/service/authority/client/remote-authority.ts'
 
 const labIn = (directory: string): string => `version: 1
@@ -33,7 +33,7 @@ it('a node that restarts waits for its turn, and does not register its certifica
     vi.restoreAllMocks()
     rmSync(directory, { recursive: true })
   })
-  const place = new ThisProcess()
+  const place = new ThisProcess(FEATURES)
   await using lab = await InprocLab.start(parseLab('f', labIn(directory)), { place })
   await until(() => register.mock.settledResults.some(({ type }) => type === 'fulfilled'))
   const first = lab.node('n1')
@@ -48,7 +48,7 @@ it('a node that restarts waits for its turn, and does not register its certifica
 
 it('the keeper of a paused node does not start it again until it continues', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'pn-place-'))
-  const place = new ThisProcess()
+  const place = new ThisProcess(FEATURES)
   onTestFinished(() => place.kill('a').finally(() => rmSync(directory, { recursive: true })))
   let lives = 0
   const centre = { address: '127.0.0.1', directory }

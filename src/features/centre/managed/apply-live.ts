@@ -45,6 +45,6 @@ export async function applyLive(
   }
   if (!hasKey(keys, 'services', 'trust')) return
   const trust = trustOf(node.runtime) as TlsTrust | null
-  trust?.setRules(withDefaultRules(config.services, config.trust?.allow))
+  trust?.setRules(withDefaultRules(node.features, config.services, config.trust?.allow))
   await parts.services.change()
 }

@@ -26,7 +26,7 @@ export async function centreSockets(node: ManagedNode, machine: Machine, own: No
   if (trust !== undefined) {
     const { enableTrust } = await import('../../../distributed/trust/tls/enable.ts')
     const { credentials } = trustOf(node.runtime) as TlsTrust
-    enableTrust(host.runtime, credentials, { allow: withDefaultRules(services, trust.allow) })
+    enableTrust(host.runtime, credentials, { allow: withDefaultRules(node.features, services, trust.allow) })
   }
   return host
 }

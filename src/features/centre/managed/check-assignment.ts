@@ -2,6 +2,7 @@
 
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { checkFilter } from '../../../node/config/filter.ts'
+import type { Features } from '../../../node/features.ts'
 import { checkNodeFiles } from '../../../node/process/dry-run.ts'
 import { checkOwnServices } from '../../../node/running/check-own-services.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -28,6 +29,7 @@ const hasOtherPackages = (one: Assignment | null, other: Assignment, kind?: stri
  * @throws StackError with the reason for a refusal
  */
 export async function checkAssignment(
+  features: Features,
   { own, images }: Keeping,
   directory: string,
   running: Assignment | null,
@@ -35,17 +37,17 @@ export async function checkAssignment(
 ): Promise<NodeConfig | null> {
   // Another version of Putnext may know other keys.
   if (hasOtherPackages(running, assignment, 'putnext')) return null
-  const config = await managedConfig(own, assignment, images)
+  const config = await managedConfig(features, own, assignment, images)
   if (hasOtherPackages(running, assignment)) {
     if (config.filter !== undefined) await checkFilter(config.filter, directory)
     return null
   }
-  const mistakes = await checkOwnServices(config.services, directory, config.signing)
+  const mistakes = await checkOwnServices(features, config.services, directory, config.signing)
   if (mistakes.length > 0) {
     const lines = mistakes.map(({ path, message }) => `${path.join('.')}: ${message}`)
     throw new StackError('ERR_BAD_CONFIG', lines.join('\n'))
   }
-  await checkNodeFiles(config, directory)
-  await checkTransportFile(config, directory)
+  await checkNodeFiles(features, config, directory)
+  await checkTransportFile(features, config, directory)
   return config
 }

@@ -73,7 +73,7 @@ export class CentreFollower implements NodeFollower {
     this.keeper = keeper
     this.settings = node.config.centre!
     this.host = host
-    this.link = openCentreLink(host, this.settings.address, this.stores)
+    this.link = openCentreLink(node.features, host, this.settings.address, this.stores)
     this.state = new FollowerState(this.settings, keeper.images, node.runtime.clock.now())
     this.vital = new VitalServices({
       time: node.runtime,
@@ -107,7 +107,7 @@ export class CentreFollower implements NodeFollower {
       keeper,
       await centreSockets(node, parts.machine, keeper.own),
     )
-    if (configured(node.config.services).some(({ info }) => info.precedesCentre === true)) {
+    if (configured(node.features, node.config.services).some(({ info }) => info.precedesCentre === true)) {
       follower.state.startServices()
       await parts.startServices()
       follower.state.endStart(null)
@@ -163,7 +163,12 @@ export class CentreFollower implements NodeFollower {
   async changeOwn({ links, routes, hosts, from }: NodeFile, reopen: readonly string[]): Promise<void> {
     const { node, parts } = this
     const own = { ...this.keeper.own, links, routes, hosts, ...(from !== undefined && { from }) }
-    const wanted = await managedConfig(own, this.state.applied.assignment, this.keeper.images)
+    const wanted = await managedConfig(
+      this.node.features,
+      own,
+      this.state.applied.assignment,
+      this.keeper.images,
+    )
     const keys = ['links', 'routes', 'hosts']
     const named = await parts.modules.change(
       node.config,
@@ -309,7 +314,7 @@ export class CentreFollower implements NodeFollower {
     const ending = new AbortController()
     const { signal } = ending
     // On the same connection, a report would time out behind a piece of the package, and end the download.
-    const beside = openCentreLink(this.host, this.settings.address, this.stores)
+    const beside = openCentreLink(this.node.features, this.host, this.settings.address, this.stores)
     const report = async (): Promise<null> => {
       for (let ms = FIRST_REPORT_MS; ; ms = DOWNLOAD_REPORT_MS) {
         await pause(this.node.runtime, ms, signal)
@@ -343,13 +348,14 @@ export class CentreFollower implements NodeFollower {
     const [running, wanted] = await parts.services.still(
       async () =>
         [
-          this.state.applied.config ?? (await managedConfig(keeper.own, assignment, keeper.images)),
-          await checkAssignment(keeper, parts.directory, assignment, next),
+          this.state.applied.config ??
+            (await managedConfig(this.node.features, keeper.own, assignment, keeper.images)),
+          await checkAssignment(this.node.features, keeper, parts.directory, assignment, next),
         ] as const,
     )
     if (this.isEnded) return
     if (wanted === null) return this.restartWith(next, 'other packages')
-    const keys = changedKeys(running, wanted)
+    const keys = changedKeys(this.node.features, running, wanted)
     const { live, restart: pending } = keys
     const cause = restartCause({ phase, assignment }, next, pending)
     if (cause !== null) return this.restartWith(next, cause)
@@ -386,7 +392,7 @@ export class CentreFollower implements NodeFollower {
     }
     if (this.isEnded || !this.state.mayCutOff(keys)) return
     this.link.close()
-    this.link = openCentreLink(this.host, settings.address, this.stores)
+    this.link = openCentreLink(this.node.features, this.host, settings.address, this.stores)
   }
 
   private async confirm(): Promise<void> {

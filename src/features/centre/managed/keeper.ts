@@ -9,6 +9,7 @@ import { readPublicKey } from '../../../distributed/trust/signatures/signed-file
 import type { EventLog } from '../../../node/base/event-log.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { ownFileOf, withOwnFile } from '../../../node/config/meaning.ts'
+import type { Features } from '../../../node/features.ts'
 import { alarmOrAbort, backoff } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
@@ -82,6 +83,7 @@ export function openImages(config: NodeConfig, directory: string, disk: Disk): P
 
 /** The arguments of `Node.start` for a life. @throws StackError if the image and the own file do not fit together */
 export async function lifeOf(
+  features: Features,
   ownConfig: NodeConfig,
   images: DiskImages,
   { restart, crashes, memoryBytes }: Pick<Keeping, 'restart' | 'crashes' | 'memoryBytes'>,
@@ -89,7 +91,7 @@ export async function lifeOf(
 ): Promise<{ config: NodeConfig; keeper: Keeping }> {
   const own = ownFileOf(ownConfig)
   return {
-    config: await managedConfig(own, images.current, images),
+    config: await managedConfig(features, own, images.current, images),
     keeper: { own, images, restart, crashes, memoryBytes, changeOwn },
   }
 }

@@ -36,7 +36,7 @@ export class KeptNode implements Supervisor {
   private async live(images: DiskImages, control: LifeControl): Promise<void> {
     const { place } = this
     const begin = async (): Promise<Node> => {
-      const { config, keeper } = await lifeOf(place.config, images, control)
+      const { config, keeper } = await lifeOf(place.features, place.config, images, control)
       return place.start(config, { keeper, events: place.events, signal: control.stop })
     }
     const start = place.machine.still?.(begin) ?? begin()

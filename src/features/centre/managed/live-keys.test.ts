@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { checkNodeConfig } from '../../../node/config/config.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { checkNodeConfig } from '../../../entry/node.ts'
 import { changedKeys, restartedServices, withKeys } from './live-keys.ts'
 
 const configOf = (more: object) => checkNodeConfig({ version: 1, name: 'n', ...more })
@@ -63,13 +64,13 @@ it.each<[string, object, object, string[], string[]]>([
     [],
   ],
 ])('changedKeys: %s', (_, before, after, live, restart) => {
-  const found = changedKeys(configOf(before), configOf(after))
+  const found = changedKeys(FEATURES, configOf(before), configOf(after))
   expect([found.live, found.restart.toSorted()]).toEqual([live, restart.toSorted()])
 })
 
 it('withKeys copies and removes single keys', () => {
   const [before, after] = [configOf({ tcp: { synBacklog: 9 }, filter: '' }), configOf({ limits: { ttl: 3 } })]
-  expect(withKeys(before, after, changedKeys(before, after).live)).toEqual(after)
+  expect(withKeys(before, after, changedKeys(FEATURES, before, after).live)).toEqual(after)
   expect(withKeys(before, after, ['limits.ttl'])).toEqual({ ...before, limits: { ttl: 3 } })
 })
 
@@ -90,5 +91,5 @@ it.each<[string, object, object, string[]]>([
 ])('restartedServices: %s', (_, before, after, restarted) => {
   const cluster = { name: 'c', store: '10.0.0.1' }
   const [old, next] = [before, after].map(services => configOf({ cluster, services, forwarding: true }))
-  expect(restartedServices(old!, next!).toSorted()).toEqual(restarted.toSorted())
+  expect(restartedServices(FEATURES, old!, next!).toSorted()).toEqual(restarted.toSorted())
 })

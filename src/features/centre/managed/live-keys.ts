@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { contradictions } from '../../../node/config/meaning.ts'
 import { configured, declaredServices, placedServices } from '../../../node/config/services.ts'
+import type { Features } from '../../../node/features.ts'
 import { isGiven } from '../../../node/links/given-addresses.ts'
 import { staysOpen } from '../../../node/links/link-modules.ts'
 import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
@@ -22,25 +23,25 @@ const ALWAYS_LIVE = ['hosts', 'dns', 'routes', 'forwarding', 'limits', 'tcp', 'a
 const differing = (before: Values, after: Values): string[] =>
   Object.keys({ ...before, ...after }).filter(key => !isDeepStrictEqual(before[key], after[key]))
 
-export function changedKeys(before: NodeConfig, after: NodeConfig): ChangedKeys {
+export function changedKeys(features: Features, before: NodeConfig, after: NodeConfig): ChangedKeys {
   const keys = differing(before, after).flatMap(key => {
     const [from, to] = [before, after].map(config => (config as Values)[key] as Values | undefined)
     if (!MAPS.includes(key) || from === undefined || to === undefined) return key
     return differing(from, to).map(inner => `${key}.${inner}`)
   })
-  const live = keys.filter(key => isLive(key, before, after))
+  const live = keys.filter(key => isLive(features, key, before, after))
   const isSplit = live.length > 0 && live.length < keys.length
   // The live keys may make sense only together with the others, as a route does with its link.
-  if (isSplit && contradictions(withKeys(before, after, live)).length > 0) live.length = 0
+  if (isSplit && contradictions(features, withKeys(before, after, live)).length > 0) live.length = 0
   const restart = keys.filter(key => !live.includes(key)).map(key => (key === 'signing' ? 'modules' : key))
   return { live, restart: [...new Set(restart)] }
 }
 
 /** The services that run before and after the live part of a change, and restart for it. */
-export function restartedServices(before: NodeConfig, after: NodeConfig): string[] {
-  const applied = withKeys(before, after, changedKeys(before, after).live)
+export function restartedServices(features: Features, before: NodeConfig, after: NodeConfig): string[] {
+  const applied = withKeys(before, after, changedKeys(features, before, after).live)
   const changed = new Set(differing(before.services, applied.services))
-  const kept = configured(before.services).filter(({ name }) => applied.services[name] !== null)
+  const kept = configured(features, before.services).filter(({ name }) => applied.services[name] !== null)
   // A service may use one that comes later in the list.
   for (let count = 0; count < changed.size;) {
     count = changed.size
@@ -57,11 +58,11 @@ export function restartedServices(before: NodeConfig, after: NodeConfig): string
   })
 }
 
-function isLive(key: string, before: NodeConfig, after: NodeConfig): boolean {
+function isLive(features: Features, key: string, before: NodeConfig, after: NodeConfig): boolean {
   const [top, inner = ''] = key.split('.')
   switch (top) {
     case 'services':
-      return isDeepStrictEqual(before.cluster, after.cluster) && isLiveService(inner, before, after)
+      return isDeepStrictEqual(before.cluster, after.cluster) && isLiveService(features, inner, before, after)
     case 'trust':
       return inner === 'allow' || inner === 'plain'
     case 'modules':
@@ -83,13 +84,13 @@ function isLive(key: string, before: NodeConfig, after: NodeConfig): boolean {
 const routesAwaitAddresses = (before: NodeConfig, { links, routes }: NodeConfig): boolean =>
   routes.length > 0 && links.some(link => isGiven(link) && !before.links.some(old => staysOpen(old, link)))
 
-function isLiveService(name: string, ...configs: NodeConfig[]): boolean {
+function isLiveService(features: Features, name: string, ...configs: NodeConfig[]): boolean {
   return configs.every(({ services }) => {
     const optionsOf = (service: string): unknown => (services as Values)[service] ?? null
-    const isFixed = declaredServices().some(
+    const isFixed = declaredServices(features).some(
       ([other, { fixes = [] }]) => fixes.includes(name) && optionsOf(other) !== null,
     )
-    const isOnKernel = placedServices(services).some(
+    const isOnKernel = placedServices(features, services).some(
       one => one.name === name && kernelAddressOf(one.entry) !== null,
     )
     return !isFixed && !isOnKernel

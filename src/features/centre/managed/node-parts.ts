@@ -1,12 +1,14 @@
 /** A node as its follower sees it, and the follower as the node sees it. */
 
 import type { NodeConfig } from '../../../node/config/config.ts'
+import type { Features } from '../../../node/features.ts'
 import type { ChangingNode } from '../../../node/links/take-over.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { NodeFile, RecentCrashes } from '../service/protocol/messages.ts'
 
 /** The members of `Node` that a follower uses. */
 export interface ManagedNode extends ChangingNode, SocketHost {
+  readonly features: Features
   readonly name: string
   readonly life: number
   /** Null with one processor. */

@@ -1,5 +1,5 @@
 /** Declarations of the commands for state that several nodes share; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE, type OptionSpec, portOption } from '../../../tools/cli/command.ts'
+import { type CommandSpec, NODE, type OptionSpec, portOption } from '../../../tools/cli/command.ts'
 
 const machine: OptionSpec = {
   type: 'string',
@@ -154,4 +154,4 @@ const call: CommandSpec = {
   load: async () => (await import('./cluster-call.ts')).clusterCall,
 }
 
-export const CLUSTER_COMMANDS = light([found, members, add, remove, transfer, witness, call])
+export const CLUSTER_COMMANDS: readonly CommandSpec[] = [found, members, add, remove, transfer, witness, call]

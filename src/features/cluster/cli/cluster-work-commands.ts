@@ -1,5 +1,5 @@
 /** Declarations of the commands for members that share work; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE, type OptionSpec, portOption } from '../../../tools/cli/command.ts'
+import { type CommandSpec, NODE, type OptionSpec, portOption } from '../../../tools/cli/command.ts'
 
 const cluster: OptionSpec = {
   type: 'string',
@@ -41,4 +41,4 @@ const watch: CommandSpec = {
   load: async () => (await import('./cluster-work.ts')).clusterWatch,
 }
 
-export const CLUSTER_WORK_COMMANDS = light([status, watch])
+export const CLUSTER_WORK_COMMANDS: readonly CommandSpec[] = [status, watch]

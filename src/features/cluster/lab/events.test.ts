@@ -1,13 +1,14 @@
 // @module-tag heavy
 import { expect, it } from 'vitest'
-import { readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { readLab } from '../../../entry/lab.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 
 const example = (name: string): string => `docs/examples/labs/${name}.yaml`
 
 it('master.yaml: a master dies, and others have its place and its work; a link that comes and goes is left alone at last', async () => {
   const said: string[] = []
-  await simulateLab(readLab(example('master')), { say: line => said.push(line) })
+  await simulateLab(FEATURES, readLab(example('master')), { say: line => said.push(line) })
   const find = (from: number, pattern: RegExp): number =>
     Number.parseFloat(said.find(line => Number.parseFloat(line) >= from && pattern.test(line)) ?? 'NaN')
   expect(find(0, /n1 \(master\), n2, n3$/)).toBeLessThan(1)
@@ -23,7 +24,7 @@ it('master.yaml: a master dies, and others have its place and its work; a link t
 
 it('workers.yaml: a node dies that leads the store and the cluster; the others have its work, and share it when it is back', async () => {
   const said: string[] = []
-  await simulateLab(readLab(example('workers')), { say: line => said.push(line) })
+  await simulateLab(FEATURES, readLab(example('workers')), { say: line => said.push(line) })
   const find = (from: number, pattern: RegExp): number =>
     Number.parseFloat(said.find(line => Number.parseFloat(line) >= from && pattern.test(line)) ?? 'NaN')
   expect(find(2, /n[23] leads: /)).toBeLessThan(12)

@@ -5,8 +5,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
 import { connectStore } from '../../../distributed/store/client/remote.ts'
-import { parseLab } from '../../../lab/file/lab-file.ts'
-import { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+import { InprocLab, parseLab } from '../../../entry/lab.ts'
 import { missing, titled } from '../../../stack/host/testing/requirements.ts'
 
 const shimReason = missing('shim')

@@ -69,9 +69,9 @@ export const clusterInLab: LabHooks<LabWithCluster> = {
   // A node that is killed within the grace of its tasks would not save its other services.
   graceMs: ({ services }) => (services['jobs'] ? GRACE_MS : 0),
   // The users of a store need it, and the path to it, to remove their entries (such as names and service state).
-  endingTurn({ services, cluster }) {
+  endingTurn({ services, cluster }, features) {
     // A user's own service may use the cluster's store, too.
-    const usesCluster = declaredServices().some(
+    const usesCluster = declaredServices(features).some(
       ([name, info]) => (info.usesClusterStore || name === 'own') && services[name],
     )
     const usesStore =

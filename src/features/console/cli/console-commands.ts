@@ -79,7 +79,6 @@ const remoteConsole: CommandSpec = {
     { command: 'console web1 list', text: 'List the consoles of web1 and the users connected to them' },
   ],
   streams: true,
-  isLight: true,
   runsUntilStopped: args => args.flag('follow') || args.flag('watch'),
   runsProgram: args => !['log', 'plumbing', 'list'].includes(args.optional('CONSOLE') ?? ''),
   load: async () => (await import('./console.ts')).remoteConsole,

@@ -4,6 +4,7 @@ import { dirname } from 'node:path'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { readNodeConfig } from '../../../node/config/config.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import type { CommandRun, Invocation } from '../../../tools/cli/command.ts'
@@ -41,7 +42,9 @@ async function switchNode(
   action: PowerRequest,
 ): Promise<PowerResult> {
   const { args, signal } = invocation
-  const local = args.string('centre') === undefined ? (ofFile(target) ?? ofLab(target, invocation)) : null
+  const features = await invocation.host.features()
+  const local =
+    args.string('centre') === undefined ? (ofFile(features, target) ?? ofLab(target, invocation)) : null
   if (local !== null && local.asksCentre !== true)
     return await switchPower(local.power, action, local, { directory: local.directory, signal })
   const command = action === 'state' ? 'centre.power-state' : 'centre.power'
@@ -49,10 +52,10 @@ async function switchNode(
 }
 
 /** Only a path counts as a file, so that a stray file with a node's name cannot supply the commands. */
-function ofFile(path: string): LocalPower | null {
+function ofFile(features: Features, path: string): LocalPower | null {
   const isPath = path.includes('/') && statSync(path, { throwIfNoEntry: false })?.isFile() === true
   if (!isPath && !/\.(?:ya?ml|json)$/.test(path)) return null
-  const { name, power, centre } = readNodeConfig(path)
+  const { name, power, centre } = readNodeConfig(features, path)
   return { name, power, labels: centre?.labels ?? {}, directory: dirname(path) }
 }
 

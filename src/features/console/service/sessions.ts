@@ -126,7 +126,13 @@ export class ConsoleSessions {
     const kind = terminal !== undefined ? 'program' : request.command === undefined ? 'shell' : 'command'
     const program = this.program(name, command, request.term ?? 'xterm')
     const size = request.size ?? DEFAULT_SIZE
-    const shown = withoutSecrets(terminal?.command, ['services', 'console', 'terminals', name, 'command'])
+    const shown = withoutSecrets(this.context.features, terminal?.command, [
+      'services',
+      'console',
+      'terminals',
+      name,
+      'command',
+    ])
     const open = (events: TerminalEvents) => Terminal.ofProgram(program, size, events)
     const session = new SharedSession(
       { name, kind, command: shown ?? command, owner: client.peer, open },

@@ -2,7 +2,7 @@
 
 import type { Attack, AttackOutcome, AttackScene } from '../../../distributed/lecture/attacks/bank.ts'
 import { markProgram, Player, type Plays, type ResultLine, runtimeEnd } from '../../../lab/player/player.ts'
-import type { TrustedNodes } from '../../trust/lab/lab-authority.ts'
+import { labAuthorityOf } from '../../trust/lab/in-lab.ts'
 import type { AttackName } from './events.ts'
 
 export interface AttackReport {
@@ -66,7 +66,7 @@ export class LabAttacks extends Player {
 
   private sceneOf(names: readonly string[]): AttackScene {
     const { world, say } = this
-    const lab: TrustedNodes = this.lab
+    const { lab } = this
     const nodes = [lab.node(names[0]!), lab.node(names[1]!), lab.node(names[2]!)] as const
     const { network } = nodes[1]
     return {
@@ -78,7 +78,7 @@ export class LabAttacks extends Player {
         network.holdAddress?.(address)
         return () => network.releaseAddress?.(address)
       },
-      certify: subject => lab.authority!.issue(subject),
+      certify: subject => labAuthorityOf(lab)!.issue(subject),
     }
   }
 

@@ -1,7 +1,8 @@
 // @module-tag long
 /** The events that the labs of the course are made of, on those labs. */
 import { describe, expect, it } from 'vitest'
-import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab, readLab } from '../../../entry/lab.ts'
 import { Simulation, simulateLab } from '../../../lab/sim/lab.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 
@@ -9,7 +10,7 @@ const labOf = (part: string): Topology => readLab(`docs/course/${part}/lab.yaml`
 
 async function play(part: string, seconds: number) {
   const lines: string[] = []
-  const report = await simulateLab(labOf(part), { seconds, say: line => lines.push(line) })
+  const report = await simulateLab(FEATURES, labOf(part), { seconds, say: line => lines.push(line) })
   return { ...report, said: lines.join('\n') }
 }
 
@@ -30,14 +31,16 @@ describe('events of a simulated lab', () => {
     const lab = labOf('mapreduce')
     const lines: string[] = []
     const events = [{ ...lab.events![0]!, targets: ['anna', 'n1'] }]
-    const { seconds } = await simulateLab({ ...lab, events }, { say: line => lines.push(line) })
+    const { seconds } = await simulateLab(FEATURES, { ...lab, events }, { say: line => lines.push(line) })
     expect(seconds).toBeGreaterThan(6)
     expect(lines.join('\n')).toContain('anna has the result, the same')
   })
 
   it('configure: a change reaches a node that was off; a wrong one and one for all reach none', async () => {
     const lines: string[] = []
-    const simulation = await Simulation.start(labOf('management'), { say: line => lines.push(line) })
+    const simulation = await Simulation.start(FEATURES, labOf('management'), {
+      say: line => lines.push(line),
+    })
     await simulation.runTo(12_000)
     const having = simulation.world.nodes.filter(({ config }) => config.services.echo?.tcp)
     expect(having.map(({ name }) => name).sort()).toEqual(['web1', 'web2', 'web3'])

@@ -1,14 +1,15 @@
 // @module-tag long
 
 import { expect, it } from 'vitest'
-import { readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { readLab } from '../../../entry/lab.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 import type { ElectionReports } from './lab-elections.ts'
 
 const example = (name: string): string => `docs/examples/labs/${name}.yaml`
 
 it('election.yaml: a node that hears nobody does not keep the others from electing one; who comes late hears of it', async () => {
-  const { elections } = await simulateLab<ElectionReports>(readLab(example('election')))
+  const { elections } = await simulateLab<ElectionReports>(FEATURES, readLab(example('election')))
   const of = (number: number, what: string): unknown[] =>
     elections.flatMap(step => (step.election === number && step.what === what ? [step] : []))
   // The members nominate and judge after random pauses.

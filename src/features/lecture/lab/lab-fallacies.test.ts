@@ -5,7 +5,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { sectionsOf } from '../../../../test/support/handouts.ts'
-import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab, readLab } from '../../../entry/lab.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 import { FALLACIES } from './events.ts'
 import type { BeliefReport, BeliefReports } from './lab-fallacies.ts'
@@ -18,7 +19,11 @@ async function story(name: string, seed?: number): Promise<BeliefReport & { said
   const lab = readLab(`${FOLDER}${name}.yaml`, seed === undefined ? {} : { seed })
   // The attacks in the lab of the fourth fallacy have tests of their own.
   const events = lab.events!.filter(({ action }) => action !== 'attack')
-  const { beliefs } = await simulateLab<BeliefReports>({ ...lab, events }, { say: line => said.push(line) })
+  const { beliefs } = await simulateLab<BeliefReports>(
+    FEATURES,
+    { ...lab, events },
+    { say: line => said.push(line) },
+  )
   expect(beliefs).toHaveLength(1)
   // The handout has the story of the file as it is.
   if (seed === undefined)
@@ -61,14 +66,14 @@ describe('the fallacies of distributed computing', () => {
   it('1-reliable, with answers that come after the timeout: nothing is lost, and each call runs ten times', async () => {
     const text = readFileSync(`${FOLDER}1-reliable.yaml`, 'utf8')
     const slow = text.replace('delay: 10ms, loss: 10%', 'delay: 200ms, loss: 0%')
-    const { beliefs } = await simulateLab<BeliefReports>(parseLab('slow.yaml', slow))
+    const { beliefs } = await simulateLab<BeliefReports>(FEATURES, parseLab('slow.yaml', slow))
     expect(beliefs).toMatchObject([{ naive: { figures: { total: 500 } }, ours: { figures: { total: 50 } } }])
   })
 
   it('1-reliable, with a link that loses everything: nothing arrives, and both say so', async () => {
     const text = readFileSync(`${FOLDER}1-reliable.yaml`, 'utf8').replace('loss: 10%', 'loss: 100%')
     const said: string[] = []
-    await simulateLab(parseLab('lost.yaml', text), { say: line => said.push(line) })
+    await simulateLab(FEATURES, parseLab('lost.yaml', text), { say: line => said.push(line) })
     expect(said.join('\n')).toMatch(
       /it says 0: 50 did not arrive at all\n(?:.*\n)*.*our program did not get to its end: no answer came$/,
     )
@@ -135,7 +140,7 @@ events:
   - at 1s: kill server
 `
     const said: string[] = []
-    const { beliefs } = await simulateLab<BeliefReports>(parseLab('death.yaml', text), {
+    const { beliefs } = await simulateLab<BeliefReports>(FEATURES, parseLab('death.yaml', text), {
       say: line => said.push(line),
     })
     expect(beliefs).toMatchObject([{ naive: null, ours: null }])

@@ -1,6 +1,14 @@
 /** Declarations of the commands for named services; see {@link CommandSpec}. */
 import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
-import { type CommandSpec, light, NODE, portOption } from '../../../tools/cli/command.ts'
+import {
+  CHECK,
+  DECIDE,
+  measuring,
+  ROUNDS,
+  scenarios,
+  seconds,
+} from '../../../tools/cli/bench/bench-options.ts'
+import { type CommandSpec, NODE, portOption } from '../../../tools/cli/command.ts'
 
 const SERVICE = { name: 'SERVICE', summary: 'name of the service, such as web; it must be a valid DNS label' }
 const options = { port: portOption('port on which the store listens', '7379') }
@@ -107,4 +115,20 @@ const register: CommandSpec = {
   load: async () => (await import('./name-register.ts')).nameRegister,
 }
 
-export const NAME_COMMANDS = light([list, find, watch, register])
+const benchNames: CommandSpec = {
+  name: 'bench names',
+  before: 'bench modules',
+  summary: 'benchmark service discovery: DNS queries and change notifications',
+  description:
+    'Measures a node that stores service names and answers DNS queries over Ethernet. The benchmark ' +
+    'needs root. It has two scenarios:\n\n' +
+    '- queries: DNS queries from dnsperf, compared with dnsmasq if dnsmasq is installed\n' +
+    '- watchers: the time until 100 watching clients learn that an entry has changed\n\n' +
+    'For the method, see docs/benchmarks.md.',
+  arguments: [scenarios(() => import('../bench/names.ts'))],
+  options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
+  examples: [{ command: 'bench names', text: 'Run both scenarios (needs root, takes about two minutes)' }],
+  load: measuring(() => import('../bench/names.ts')),
+}
+
+export const NAME_COMMANDS: readonly CommandSpec[] = [list, find, watch, register, benchNames]

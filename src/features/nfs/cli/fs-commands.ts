@@ -1,9 +1,9 @@
 /** Declarations of the commands for files on NFS servers; see {@link CommandSpec}. */
 
+import { CHECK, DECIDE, measuring, ROUNDS } from '../../../tools/cli/bench/bench-options.ts'
 import {
   type ArgumentSpec,
   type CommandSpec,
-  light,
   type OptionSpec,
   portOption,
 } from '../../../tools/cli/command.ts'
@@ -202,4 +202,41 @@ const lock: CommandSpec = {
   load: async () => (await import('../../store/cli/lease/lease-run.ts')).fsLock,
 }
 
-export const FS_COMMANDS = light([list, cat, copy, put, makeDirectory, remove, mountInfo, lock])
+const benchNfs: CommandSpec = {
+  name: 'bench nfs',
+  before: 'bench modules',
+  summary: "compare the speed of Putnext's NFS server with nfs-ganesha",
+  description:
+    'Measures two NFS servers: a Putnext node and nfs-ganesha. The NFS client nfs-cp copies a file ' +
+    'to each server and back. The report includes the CPU time of client and server, and the ' +
+    'number of bytes that the Putnext node copies in memory. The benchmark needs root and the ' +
+    'Debian packages libnfs-utils, nfs-ganesha and nfs-ganesha-vfs.\n\n' +
+    'For the method, see docs/benchmarks.md.',
+  options: {
+    rounds: ROUNDS,
+    bytes: {
+      type: 'integer',
+      value: 'N',
+      min: 1_000_000,
+      max: 8_000_000_000,
+      summary: 'size of the file, in bytes',
+      fallback: '1000000000',
+    },
+    decide: DECIDE,
+    check: CHECK,
+  },
+  examples: [{ command: 'bench nfs', text: 'Run the benchmark (needs root, takes one or two minutes)' }],
+  load: measuring(() => import('../bench/nfs.ts')),
+}
+
+export const FS_COMMANDS: readonly CommandSpec[] = [
+  list,
+  cat,
+  copy,
+  put,
+  makeDirectory,
+  remove,
+  mountInfo,
+  lock,
+  benchNfs,
+]

@@ -3,7 +3,6 @@ import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
 import {
   type ArgumentSpec,
   type CommandSpec,
-  light,
   type OptionSpec,
   portOption,
 } from '../../../tools/cli/command.ts'
@@ -202,4 +201,4 @@ const call: CommandSpec = {
   load: async () => (await import('./rpc-call.ts')).rpcCall,
 }
 
-export const RPC_COMMANDS = light([info, ping, call])
+export const RPC_COMMANDS: readonly CommandSpec[] = [info, ping, call]

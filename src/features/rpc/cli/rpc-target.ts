@@ -13,7 +13,7 @@ import type { Output } from '../../../tools/cli/output.ts'
 import { chooseAddress } from '../../../tools/cli/remote/dial.ts'
 import { calledName } from '../../../tools/cli/remote/host-port.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
-import { loadRpcDescriber } from '../../audit/ticket-signer.ts'
+import { loadRpcDescriber } from '../../audit/rpc-describer.ts'
 import { useTicket } from '../../trust/ticket/use-ticket.ts'
 import { type CallMaker, type RpcCallsRequest, rpcCalls } from '../rpc-calls.ts'
 

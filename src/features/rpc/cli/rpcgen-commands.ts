@@ -1,5 +1,5 @@
 /** Declaration of `putnext rpcgen`, the interface compiler; see {@link CommandSpec}. */
-import { type CommandSpec, light } from '../../../tools/cli/command.ts'
+import type { CommandSpec } from '../../../tools/cli/command.ts'
 
 const rpcgen: CommandSpec = {
   name: 'rpcgen',
@@ -86,4 +86,4 @@ const rpcgen: CommandSpec = {
   load: async () => (await import('./rpcgen.ts')).rpcgen,
 }
 
-export const RPCGEN_COMMANDS = light([rpcgen])
+export const RPCGEN_COMMANDS: readonly CommandSpec[] = [rpcgen]

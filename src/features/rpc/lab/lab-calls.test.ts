@@ -5,14 +5,15 @@ import { expect, it } from 'vitest'
 import { nullProcedure } from '../../../distributed/rpc/client/call.ts'
 import { RpcClient } from '../../../distributed/rpc/client/client.ts'
 import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../distributed/rpc/rpcbind/well-known.ts'
-import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab, readLab } from '../../../entry/lab.ts'
+import { startLab } from '../../../entry/sim.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
-import { startLab } from '../../../lab/sim/start-lab.ts'
 
 const example = (name: string): string => `docs/examples/labs/${name}.yaml`
 
 it('storm.yaml: five nodes with 200 calls a second through cuts, a death and a partition; the same trace twice', async () => {
-  const report = await simulateLab(readLab(example('storm')))
+  const report = await simulateLab(FEATURES, readLab(example('storm')))
   const [ping, call] = report.traffic
   // n1 reaches n3 over n2 alone: routes stay as they are. The link is cut for 3 s, n2 dead for 2 s, and n1 apart for 3 s.
   expect([ping!.sent, call!.sent]).toEqual([231, 4_601])
@@ -21,13 +22,14 @@ it('storm.yaml: five nodes with 200 calls a second through cuts, a death and a p
   expect(call!.answered).toBeGreaterThan(2_600)
   // Calls of the last second of each trouble wait, and are answered after it.
   expect(call!.answered).toBeLessThanOrEqual(3_601)
-  expect(await simulateLab(readLab(example('storm')))).toEqual(report)
+  expect(await simulateLab(FEATURES, readLab(example('storm')))).toEqual(report)
 })
 
 it('without events all neighbours ping and call each other; another seed is another run', async () => {
   const text =
     'version: 1\nname: x\nnodes: {a: , b: {services: {echo: true, iperf: true, files: {directory: d}}}}\nlinks: [a -- b]\nexpect: [ignored]\n'
-  const run = (seed: number) => simulateLab(parseLab('f', text, { mode: 'sim', seed }), { seconds: 3 })
+  const run = (seed: number) =>
+    simulateLab(FEATURES, parseLab('f', text, { mode: 'sim', seed }), { seconds: 3 })
   const report = await run(1)
   expect(report.traffic.map(({ kind, from, sent, answered }) => [kind, from, sent, answered])).toEqual([
     ['ping', 'a', 4, 4],
@@ -40,7 +42,10 @@ it('without events all neighbours ping and call each other; another seed is anot
 
 it('a call ends with the node that it was made on', async () => {
   const nodes = { n1: {}, n2: { addresses: ['10.0.0.2/24'] } }
-  const { world } = await startLab({ nodes, links: [{ endpoints: ['n1', 'n2'], impair: { delay: '20ms' } }] })
+  const { world } = await startLab({
+    nodes,
+    links: [{ endpoints: ['n1', 'n2'], impair: { delay: '20ms' } }],
+  })
   const client = await RpcClient.connect(world.node('n1'), {
     address: '10.0.0.2',
     port: RPCBIND_PORT,

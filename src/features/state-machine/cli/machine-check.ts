@@ -33,7 +33,8 @@ export async function checkMachine(
   const seeds = seedsOf(invocation)
   const progress = new SeedProgress(out, host, seeds.length)
   const timeoutMs = args.number('timeout')
-  const outcome = await findMistake(machine, seeds, { ...options, timeoutMs, signal }, count =>
+  const features = await invocation.host.features()
+  const outcome = await findMistake(features, machine, seeds, { ...options, timeoutMs, signal }, count =>
     progress.show(count, 0),
   )
   const results = resultsOf(machine, outcome, file)

@@ -49,9 +49,9 @@ const entriesOf = ({ services }: Pick<LabNode, 'services'>): StateMachineEntries
 
 const runnersOf = ({ members, spares = [] }: LabMachine): string[] => [...members, ...spares]
 
-function checkName(name: string, nodes: readonly LabNode[], { complain }: LabReading): void {
+function checkName(name: string, nodes: readonly LabNode[], { features, complain }: LabReading): void {
   const path = ['stateMachines', name]
-  const builtIn = Object.fromEntries(declaredServices())
+  const builtIn = Object.fromEntries(declaredServices(features))
   if (nodes.some(node => node.name === name))
     complain(path, `${name} is the name of a node too: rename one of them`)
   else if (nodes.some(({ services }) => isServiceName(name, { ...builtIn, ...services })))

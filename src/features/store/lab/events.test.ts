@@ -1,7 +1,8 @@
 // @module-tag heavy
 
 import { expect, it } from 'vitest'
-import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab, readLab } from '../../../entry/lab.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 import type { CommitReports } from './lab-commits.ts'
 import type { CountReports } from './lab-groups.ts'
@@ -20,7 +21,7 @@ events:
   - at 1s: count p a b c every=100ms
   - at 3s: kill r for=3s
   - at 7s: kill a for=3s`
-  const { counts } = await simulateLab<CountReports>(parseLab('f', text, { mode: 'sim' }))
+  const { counts } = await simulateLab<CountReports>(FEATURES, parseLab('f', text, { mode: 'sim' }))
   expect(counts).toMatchObject([{ by: ['p'], stores: ['a', 'b', 'c'], twice: [] }])
   // Without c they never stop. Without a they do until another one leads.
   expect(counts[0]!.counted).toBeGreaterThan(80)
@@ -28,7 +29,7 @@ events:
 
 it('lease.yaml: a holder that stood still is refused when it wakes up; somebody else had the lease meanwhile', async () => {
   const said: string[] = []
-  await simulateLab(readLab(example('lease')), {
+  await simulateLab(FEATURES, readLab(example('lease')), {
     say: line => said.push(line.replace(/: number \d+$/, '')),
   })
   const pausedAt = said.indexOf('5.000 s: pause anna')
@@ -43,7 +44,7 @@ it('lease.yaml: a holder that stood still is refused when it wakes up; somebody 
 
 it('reservation.yaml: there is one master, until the device fails: then there is none, though both nodes are well', async () => {
   const said: string[] = []
-  await simulateLab(readLab(example('reservation')), { say: line => said.push(line) })
+  await simulateLab(FEATURES, readLab(example('reservation')), { say: line => said.push(line) })
   const masters = said.filter(line => line.includes('master')).map(line => line.replace(/^(\d+)\.\d+/, '$1'))
   expect(masters).toMatchInlineSnapshot(`
       [
@@ -58,13 +59,13 @@ it('reservation.yaml: there is one master, until the device fails: then there is
 })
 
 it('commit.yaml: the coordinator dies at each step, and nothing is half done', async () => {
-  const { commits } = await simulateLab<CommitReports>(readLab(example('commit')))
+  const { commits } = await simulateLab<CommitReports>(FEATURES, readLab(example('commit')))
   const all = ['n1', 'n2', 'n3']
   expect(commits).toMatchObject([{ undone: all }, { undone: all }, { done: all }, { done: all }])
 })
 
 it('three-phase.yaml: under a partition three-phase commit is half done, E3PC is not', async () => {
-  const { commits } = await simulateLab<CommitReports>(readLab(example('three-phase')))
+  const { commits } = await simulateLab<CommitReports>(FEATURES, readLab(example('three-phase')))
   const all = ['n1', 'n2', 'n3']
   expect(commits).toMatchObject([
     { protocol: 'three-phase', done: all },
@@ -75,7 +76,7 @@ it('three-phase.yaml: under a partition three-phase commit is half done, E3PC is
 
 it('split-brain.yaml: a minority waits, a majority goes on; stores without that rule give numbers twice', async () => {
   const said: string[] = []
-  const { counts } = await simulateLab<CountReports>(readLab(example('split-brain')), {
+  const { counts } = await simulateLab<CountReports>(FEATURES, readLab(example('split-brain')), {
     say: line => said.push(line),
   })
   const apart = said.slice(
@@ -95,7 +96,9 @@ it.each([
   ['one-way', ['n1', 'n3']],
 ])('%s.yaml: another member leads, and a program counts on without a gap', async (name, leaders) => {
   const said: string[] = []
-  const { counts } = await simulateLab<CountReports>(readLab(example(name)), { say: line => said.push(line) })
+  const { counts } = await simulateLab<CountReports>(FEATURES, readLab(example(name)), {
+    say: line => said.push(line),
+  })
   expect(said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(leaders)
   const numbers = said.flatMap(line => / counts (\d+)$/.exec(line)?.[1] ?? [])
   // Twice a second for thirteen seconds, but for those in which it waits for a leader.
@@ -106,7 +109,7 @@ it.each([
 
 it('dying-device.yaml: a quorum device dies, helps one node to go on, and is told anew what it has forgotten', async () => {
   const said: string[] = []
-  const { counts } = await simulateLab<CountReports>(readLab(example('dying-device')), {
+  const { counts } = await simulateLab<CountReports>(FEATURES, readLab(example('dying-device')), {
     say: line => said.push(line),
   })
   const leaders = said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])
@@ -136,7 +139,7 @@ events:
   - at 30s: heal
 `
   const said: string[] = []
-  const { counts } = await simulateLab<CountReports>(parseLab('f', text, { mode: 'sim' }), {
+  const { counts } = await simulateLab<CountReports>(FEATURES, parseLab('f', text, { mode: 'sim' }), {
     say: line => said.push(line),
   })
   expect(said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(['n1', 'n2', 'n1'])
@@ -148,7 +151,9 @@ it('holders whose machines die begin again with them; one that stands still to t
   const events = ['at 0s: hold a s', 'at 3s: power-off a for=1s', 'at 25s: kill s for=1s', 'at 40s: pause a']
   const text = `version: 1\nname: x\nnodes: {a: , s: {services: {store: {directory: d}}}}\nlinks: [a -- s]\nevents: [${events.join(', ')}]`
   const said: string[] = []
-  await simulateLab(parseLab('f', text, { mode: 'sim' }), { say: line => said.push(line) })
+  await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }), {
+    say: line => said.push(line),
+  })
   const turns = said.filter(line => line.includes('a has the printer')).map(line => Number.parseFloat(line))
   for (const [from, to] of [
     [0, 3],

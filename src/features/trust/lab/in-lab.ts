@@ -1,16 +1,19 @@
 /** Trust in labs: each node gets a certificate of the lab's own authority at each start. */
 import * as v from 'valibot'
-import type { LabCertifier, LabHooks } from '../../../lab/plugin.ts'
+import type { RunningNodes } from '../../../lab/player/stage.ts'
+import type { InprocCertifier, LabCertifier, LabHooks } from '../../../lab/plugin.ts'
 import type { LabAuthority } from './lab-authority.ts'
 import { joinedTrust, placeAuthority, withLabAuthority } from './lab-renewal.ts'
 import { type LabWithTrust, labTrustSchema, placeTrust } from './lab-trust.ts'
 
-declare module '../../../lab/inproc/inproc-lab.ts' {
-  interface InprocLab {
-    /** Null for a lab without `trust`. */
-    authority: LabAuthority | null
-  }
+interface AuthorityCertifier extends InprocCertifier {
+  readonly authority?: LabAuthority | null
 }
+
+/** Returns the CA of a lab in one process; null for a lab without `trust`. */
+export const labAuthorityOf = (
+  lab: RunningNodes & { readonly certifier?: AuthorityCertifier | undefined },
+): LabAuthority | null => lab.certifier?.authority ?? null
 
 export type * from './lab-trust.ts'
 
@@ -22,11 +25,11 @@ const trustKey = (keysBefore: string, text: string) => ({
 const certifier: LabCertifier = {
   certifies: node => node.trust !== undefined,
 
-  async inNamespace(node, topology, files) {
+  async inNamespace(features, node, topology, files) {
     if (node.trust === undefined) return joinedTrust(node, files.socket(node.name))
     // A running node notices the new files by itself.
     const { writeLabCertificate } = await import('./lab-authority.ts')
-    writeLabCertificate(files, topology, node)
+    writeLabCertificate(features, files, topology, node)
     const { allow, plain, authority } = node.trust
     return {
       trust: { ...files.trustFiles(node.name), allow, plain, authority },
@@ -34,18 +37,18 @@ const certifier: LabCertifier = {
     }
   },
 
-  async beforeMachines(topology, files) {
+  async beforeMachines(features, topology, files) {
     if (topology.nodes.every(({ trust }) => trust === undefined)) return
     const { LabAuthority } = await import('./lab-authority.ts')
-    new LabAuthority(topology).save(files)
+    new LabAuthority(features, topology).save(files)
   },
 
-  async inProcess(topology, virtualMs) {
+  async inProcess(features, topology, virtualMs): Promise<AuthorityCertifier> {
     const authority = topology.nodes.some(({ trust }) => trust !== undefined)
-      ? new (await import('./lab-authority.ts')).LabAuthority(topology, virtualMs)
+      ? new (await import('./lab-authority.ts')).LabAuthority(features, topology, virtualMs)
       : null
     return {
-      members: { authority },
+      authority,
       keysOf(node, { control, folder }) {
         if (authority === null || node.trust === undefined) return joinedTrust(node, control)
         const signer = () => ({ ...authority.signer, directory: folder(virtualMs ? 'authority' : 'trust') })

@@ -19,13 +19,13 @@ import {
 } from '../../../distributed/trust/certificates/issue.ts'
 import { isCertifiable } from '../../../distributed/trust/certificates/names.ts'
 import { announcedAddresses } from '../../../lab/file/plugin-settings.ts'
-import type { RunningNodes } from '../../../lab/player/stage.ts'
 import type { CertifierFiles } from '../../../lab/plugin.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { type LabNode, linksOf, type Topology } from '../../../lab/topology/topology.ts'
 import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { HostRandom } from '../../../stack/base/host-random.ts'
 import { Prng } from '../../../stack/base/prng.ts'
@@ -34,6 +34,7 @@ import { servedAddresses } from '../../balancer/lab/in-lab.ts'
 import type { TrustConfig } from '../options.ts'
 
 export class LabAuthority {
+  private readonly features: Features
   private readonly topology: Topology
   private readonly stored: StoredAuthority
   private readonly options: () => IssueOptions
@@ -42,7 +43,8 @@ export class LabAuthority {
    * @param virtualMs - time of day in a simulation
    * @param stored - an existing authority; a new one by default
    */
-  constructor(topology: Topology, virtualMs?: () => number, stored?: StoredAuthority) {
+  constructor(features: Features, topology: Topology, virtualMs?: () => number, stored?: StoredAuthority) {
+    this.features = features
     this.topology = topology
     // A simulation repeats only if the certificates have the same sizes and serial numbers in each run.
     const same =
@@ -74,7 +76,7 @@ export class LabAuthority {
       name,
       `${name}.${topology.name}`,
       ...own,
-      ...announcedAddresses(node),
+      ...announcedAddresses(this.features, node),
       ...servedAddresses(topology, node),
       ...forwarded,
       ...(isOnHost ? LOOPBACK : []),
@@ -114,9 +116,14 @@ export class LabAuthority {
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /** Writes a node's key and certificate into its lab's directory. The first call makes the authority. */
-export function writeLabCertificate(directory: CertifierFiles, topology: Topology, node: LabNode): void {
+export function writeLabCertificate(
+  features: Features,
+  directory: CertifierFiles,
+  topology: Topology,
+  node: LabNode,
+): void {
   const stored = hasAuthority(directory.trust) ? readAuthority(directory.trust) : undefined
-  const authority = new LabAuthority(topology, undefined, stored)
+  const authority = new LabAuthority(features, topology, undefined, stored)
   if (stored === undefined) authority.save(directory)
   writeKeyHolder(directory.trustFiles(node.name), authority.certify(node))
 }
@@ -138,9 +145,4 @@ export function readLabAuthority(
       hint: 'write "trust: true" into its file',
     })
   return { ...readAuthority(directory.trust), isSimulated: directory.readTopology()?.mode === 'sim' }
-}
-
-/** A lab in one process, to which the certifier has given its authority. */
-export interface TrustedNodes extends RunningNodes {
-  readonly authority?: LabAuthority | null
 }

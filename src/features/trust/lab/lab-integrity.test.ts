@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../../../lab/file/lab-file.ts'
-import { Simulation } from '../../../lab/sim/lab.ts'
+import { startSimulation } from '../../../../test/support/sim/simulation.ts'
+import { parseLab } from '../../../entry/lab.ts'
 
 it.each([false, true])(
   'integrity carries calls over a bad link, and past a restart (ethernet: %s)',
@@ -19,7 +19,7 @@ events:
   - at 1s: restart a
   - at 2s: call a b
 `
-    const simulation = await Simulation.start(parseLab('hashed.yaml', text), { say() {} })
+    const simulation = await startSimulation(parseLab('hashed.yaml', text), { say() {} })
     await simulation.runTo(30_000)
     const metrics = JSON.stringify(simulation.lab.node('b').plumbing())
     for (const counter of ['accepted', 'altered', 'replayed'])

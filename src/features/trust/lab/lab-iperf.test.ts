@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { parseLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 
 it('an iperf event opens a server only on a node without trust', async () => {
@@ -9,7 +10,7 @@ trust: true
 nodes: { a: , b: { trust: false } }
 links: [a -- b]
 events: [at 0s: iperf b a rate=1mbit, at 0s: iperf a b rate=1mbit]`
-  const { iperf } = await simulateLab(parseLab('f', text, { mode: 'sim' }))
+  const { iperf } = await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }))
   expect(iperf.map(({ failed }) => failed)).toEqual([expect.stringContaining('a has trust'), null])
 })
 
@@ -20,6 +21,6 @@ trust: true
 nodes: { a: , b: { services: [iperf] }, c: { services: [iperf], trust: { allow: { iperf: [anyone] } } } }
 links: [a -- b, a -- c]
 events: [at 0s: flows a b size=1000, at 0s: flows a c size=1000]`
-  const { flows } = await simulateLab(parseLab('f', text, { mode: 'sim' }))
+  const { flows } = await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }))
   expect(flows.map(({ failed }) => failed)).toEqual([expect.stringContaining('b has trust'), null])
 })

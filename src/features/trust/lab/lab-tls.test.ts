@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../../../lab/file/lab-file.ts'
-import { Simulation } from '../../../lab/sim/lab.ts'
+import { startSimulation } from '../../../../test/support/sim/simulation.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
 import { rpcCalls } from '../../rpc/rpc-calls.ts'
 
@@ -17,7 +17,10 @@ links: [a -- b, b -- c]
 
 describe('the calls of "putnext rpc call" through a node with trust', () => {
   it("use TLS and the rule of the port's service, also to look the port up", async () => {
-    const simulation = await Simulation.start(parseLab('shop.yaml', LAB), { say() {}, isSilent: true })
+    const simulation = await startSimulation(parseLab('shop.yaml', LAB), {
+      say() {},
+      isSilent: true,
+    })
     const call = async (
       from: string,
       place: { port?: number; transport: 'tcp' | 'udp' },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { startSimulation } from '../../../../test/support/sim/simulation.ts'
 import { parseCertificates } from '../../../distributed/trust/certificates/certificate.ts'
-import { parseLab } from '../../../lab/file/lab-file.ts'
-import { Simulation } from '../../../lab/sim/lab.ts'
+import { parseLab } from '../../../entry/lab.ts'
 
 const LAB = `version: 1
 name: shop
@@ -18,7 +18,10 @@ links: [a -- b, b -- spy]
 
 describe('trust in a lab file', () => {
   it('certifies each node at each start, in virtual time, for all its names', async () => {
-    const simulation = await Simulation.start(parseLab('shop.yaml', LAB), { say() {}, isSilent: true })
+    const simulation = await startSimulation(parseLab('shop.yaml', LAB), {
+      say() {},
+      isSilent: true,
+    })
     const trustOf = (name: string) => simulation.lab.node(name).config.trust
     const leafOf = (name: string) => parseCertificates(trustOf(name)!.certificate)[0]!
     const startMs = simulation.lab.node('b').runtime.wallMs()

@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import type { LabReading } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
+import type { Features } from '../../../node/features.ts'
 import { allowSchema, plainSchema, type TrustConfig } from '../options.ts'
 import { ruleNames, unknownRules } from '../trust-rules.ts'
 
@@ -64,6 +65,7 @@ export interface LabNodeTrust {
  * @returns null for a node without a certificate
  */
 function nodeTrustOf(
+  features: Features,
   services: Services,
   ofLab: LabTrustInput = false,
   ofNode: LabTrustInput = ofLab,
@@ -71,7 +73,7 @@ function nodeTrustOf(
   if (ofNode === false) return null
   const [lab, node] = [ofLab, ofNode].map(one => (typeof one === 'object' ? one : {}))
   const [, count, unit] = LIFETIME.exec(node!.lifetime ?? lab!.lifetime ?? DEFAULT_LIFETIME)!
-  const unknown = unknownRules(lab!.allow ?? {}, ruleNames(services)).map(([name]) => name)
+  const unknown = unknownRules(lab!.allow ?? {}, ruleNames(features, services)).map(([name]) => name)
   const shared = Object.entries(lab!.allow ?? {}).filter(([name]) => !unknown.includes(name))
   const plain = node!.plain ?? lab!.plain
   return {
@@ -82,25 +84,30 @@ function nodeTrustOf(
 }
 
 /** The rules that name no service of these nodes. */
-const strayRules = (trust: LabTrustInput | undefined, nodes: readonly { readonly services: Services }[]) =>
+const strayRules = (
+  features: Features,
+  trust: LabTrustInput | undefined,
+  nodes: readonly { readonly services: Services }[],
+) =>
   unknownRules(typeof trust === 'object' ? (trust.allow ?? {}) : {}, [
-    ...new Set(nodes.flatMap(({ services }) => ruleNames(services))),
+    ...new Set(nodes.flatMap(({ services }) => ruleNames(features, services))),
   ])
 
 export function placeTrust(
   nodes: readonly LabNode[],
-  { input, complain }: LabReading<LabWithTrust>,
+  { features, input, complain }: LabReading<LabWithTrust>,
 ): LabNode[] {
-  for (const [rule, message] of strayRules(input.trust, nodes)) complain(['trust', 'allow', rule], message)
+  for (const [rule, message] of strayRules(features, input.trust, nodes))
+    complain(['trust', 'allow', rule], message)
   return nodes.map(node => {
     const { name, kind, services } = node
     const own = input.nodes[name]?.trust
-    for (const [rule, message] of strayRules(own, [node]))
+    for (const [rule, message] of strayRules(features, own, [node]))
       complain(['nodes', name, 'trust', 'allow', rule], message)
     if (kind === 'switch' && own) complain(['nodes', name, 'trust'], 'a switch has no certificate')
     if (own === false && input.trust)
-      return { ...node, allowAfterJoin: nodeTrustOf(services, input.trust)!.allow }
-    const trust = kind === 'switch' ? null : nodeTrustOf(services, input.trust, own)
+      return { ...node, allowAfterJoin: nodeTrustOf(features, services, input.trust)!.allow }
+    const trust = kind === 'switch' ? null : nodeTrustOf(features, services, input.trust, own)
     return trust === null ? node : { ...node, trust }
   })
 }

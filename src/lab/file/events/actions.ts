@@ -3,9 +3,11 @@
  * `InprocLab.play`, or by the simulation if they need virtual time.
  */
 
-import { fromPlugins } from '../../../node/given-plugins.ts'
+import type { Features } from '../../../node/features.ts'
+import { perFeatures } from '../../../node/features.ts'
 import { checkTimeout } from '../../player/requests.ts'
-import type { ActionRules, LabActions, LabPlugin } from '../../plugin.ts'
+import type { ActionRules, LabActions } from '../../plugin.ts'
+import { labHooks } from '../../plugin.ts'
 import type { LabAction, PartActions } from '../../topology/topology.ts'
 import { ANY, checkWorkload, FLOWS_OPTIONS, IPERF_OPTIONS, NAME } from './workload-options.ts'
 import { IPERF_MS } from './workload-plan.ts'
@@ -14,7 +16,7 @@ const LINK = ['link', 1] as const
 const NODE = ['node', 1] as const
 const PAIR = ['node', 2] as const
 
-const OWN: LabActions<PartActions['core']> = {
+export const OWN_ACTIONS: LabActions<PartActions['core']> = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
   join: { targets: LINK },
   // Also takes the options of the `impair` module.
@@ -85,21 +87,20 @@ const OWN: LabActions<PartActions['core']> = {
 }
 
 /** All actions, with those of the plug-ins. */
-export const labActions = fromPlugins(
-  (plugins: readonly LabPlugin[]): ReadonlyMap<LabAction, ActionRules> => {
-    const rows = Object.entries(OWN)
-    for (const { name, events = {} } of plugins) {
-      let at = rows.length
-      for (const [action, rules] of Object.entries(events)) {
-        if (rows.some(([other]) => other === action))
-          throw new Error(`the plug-in ${name} declares the event ${action}, which exists already`)
-        at = rows.findIndex(([other]) => other === rules.after) + 1 || at
-        rows.splice(at++, 0, [action, rules])
-      }
+export const labActions = perFeatures((features): ReadonlyMap<LabAction, ActionRules> => {
+  const rows = Object.entries(OWN_ACTIONS)
+  for (const { name, events = {} } of labHooks(features)) {
+    let at = rows.length
+    for (const [action, rules] of Object.entries(events)) {
+      if (rows.some(([other]) => other === action))
+        throw new Error(`the plug-in ${name} declares the event ${action}, which exists already`)
+      at = rows.findIndex(([other]) => other === rules.after) + 1 || at
+      rows.splice(at++, 0, [action, rules])
     }
-    return new Map(rows as [LabAction, ActionRules][])
-  },
-)
+  }
+  return new Map(rows as [LabAction, ActionRules][])
+})
 
 /** The rules of an action that exists. */
-export const rulesOf = (action: LabAction): ActionRules => labActions().get(action)!
+export const rulesOf = (features: Features, action: LabAction): ActionRules =>
+  labActions(features).get(action)!

@@ -1,6 +1,7 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 
 import { splitWords, withPresetKey } from '../../../node/config/impair-words.ts'
+import type { Features } from '../../../node/features.ts'
 import type { SizeTable } from '../../../node/flows/orders.ts'
 import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import { parseBytes } from '../../../stack/base/text/size.ts'
@@ -43,21 +44,27 @@ export function readTimeMs(text: string): number | null {
  * @param tables - those of the lab file's folder; without them, an event cannot name a table of sizes
  * @throws RangeError that says what is wrong; StackError if a table of sizes cannot be read
  */
-export function readEvent(when: string, what: string, topology: Topology, tables?: SizeTables): LabEvent {
+export function readEvent(
+  features: Features,
+  when: string,
+  what: string,
+  topology: Topology,
+  tables?: SizeTables,
+): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
   if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
   const [first = '', ...written] = splitWords(what)
   const action = first as LabAction
   const words = action === 'impair' ? withPresetKey(written) : written
-  if (!labActions().has(action))
+  if (!labActions(features).has(action))
     throw new RangeError(
-      `there is no event "${action}"; ${didYouMean(actionWord(action), [...labActions().keys()])}`,
+      `there is no event "${action}"; ${didYouMean(actionWord(action), [...labActions(features).keys()])}`,
     )
   const flag = written.find(word => /^--[a-z]/.test(word))
   if (flag !== undefined)
     throw new RangeError(`${action}: an event has no flags: write ${flag.slice(2).split('=')[0]}=VALUE`)
   const named = words.filter(word => !word.includes('='))
-  const isOfLink = rulesOf(action).targets[0] === 'link' && named.length === 1
+  const isOfLink = rulesOf(features, action).targets[0] === 'link' && named.length === 1
   const targets = isOfLink ? named.map(name => usualName(topology, name)) : named
   const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s) as [string, string])
   const { for: time, ...options } = Object.fromEntries(pairs)
@@ -66,7 +73,7 @@ export function readEvent(when: string, what: string, topology: Topology, tables
     action,
     targets,
     options,
-    ...(time === undefined ? {} : { forMs: readDuration(action, time) }),
+    ...(time === undefined ? {} : { forMs: readDuration(features, action, time) }),
     ...(action === 'impair' && options['trace'] ? { restartsTrace: true as const } : {}),
     ...(action === 'flows' && 'sizes' in options ? { sizes: tableOf(options['sizes']!, tables) } : {}),
   }
@@ -75,8 +82,8 @@ export function readEvent(when: string, what: string, topology: Topology, tables
       event,
       pairs.map(([key]) => key),
     )
-  checkTargets(event, topology)
-  checkOptions(event, topology)
+  checkTargets(features, event, topology)
+  checkOptions(features, event, topology)
   return event
 }
 
@@ -95,8 +102,8 @@ function tableOf(file: string, tables: SizeTables | undefined): SizeTable {
   return tables(file)
 }
 
-function readDuration(action: LabAction, text: string): number {
-  const { undo, lastsMs } = rulesOf(action)
+function readDuration(features: Features, action: LabAction, text: string): number {
+  const { undo, lastsMs } = rulesOf(features, action)
   if (undo === undefined && lastsMs === undefined) throw new RangeError(`${action} takes no "for"`)
   const forMs = readTimeMs(text)
   if (forMs === null) throw new RangeError(`"${text}" is not a time: write "for=2s"`)
@@ -126,9 +133,9 @@ function nodeForLink(topology: Topology, action: LabAction, word: string): strin
   return `${action}: ${word} is a node: name ${link === undefined ? '' : `a link such as ${link}, or `}a port such as ${word}:80`
 }
 
-function checkTargets(event: LabEvent, topology: Topology): void {
+function checkTargets(features: Features, event: LabEvent, topology: Topology): void {
   const { action, targets } = event
-  const rules = rulesOf(action)
+  const rules = rulesOf(features, action)
   const [kind, least] = rules.targets
   const count = kind === 'link' && targets.length > 0 ? 1 : least
   const isOpen = kind === 'groups' || kind === 'nodes'
@@ -170,9 +177,9 @@ function checkReplacement(values: LabEvent['options']): void {
   }
 }
 
-function checkOptions(event: LabEvent, topology: Topology): void {
+function checkOptions(features: Features, event: LabEvent, topology: Topology): void {
   const { action, targets, options } = event
-  const rules = rulesOf(action)
+  const rules = rulesOf(features, action)
   const forms = rules.options ?? {}
   const unknown = Object.keys(options).find(key => !Object.hasOwn(forms, key))
   const { from, keep, ...values } = options

@@ -1,4 +1,6 @@
 /** Turns `reset`, `keep=yes` and `for=` into plain events, so that no mode and no timeline has to know them. */
+
+import type { Features } from '../../../node/features.ts'
 import { overlayImpair } from '../../../stack/module/impair/impair-keys.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { findLink, type LabEvent, type LabLink, type Topology } from '../../topology/topology.ts'
@@ -74,10 +76,11 @@ export const traceRestarts = ({ links }: Topology): LabEvent[] =>
 
 /** The events that undo an event once its `for=` is over. Links return to the settings in the file. */
 export function endingEvents(
+  features: Features,
   { action, targets, options, atMs, forMs }: LabEvent,
   topology: Topology,
 ): LabEvent[] {
-  const { undo } = rulesOf(action)
+  const { undo } = rulesOf(features, action)
   if (forMs === undefined || undo === undefined) return []
   if (action !== 'impair')
     return [{ atMs: atMs + forMs, action: undo, targets: action === 'partition' ? [] : targets, options: {} }]

@@ -1,4 +1,6 @@
 /** The events that a lab in real time can play. A simulation plays all. */
+
+import type { Features } from '../../../node/features.ts'
 import type { LabAction, LabMode } from '../../topology/topology.ts'
 import { rulesOf } from './actions.ts'
 
@@ -24,10 +26,10 @@ export type RealTimeFault = (typeof FAULTS)[number]
 export const isMeasurement = (action: LabAction): boolean => ['ping', 'iperf', 'flows'].includes(action)
 
 /** Returns true if a lab in real time accepts the action. The events of plug-ins need the nodes in their own process. */
-export const canApply = (action: LabAction, mode: LabMode): boolean =>
+export const canApply = (features: Features, action: LabAction, mode: LabMode): boolean =>
   FAULTS.some(fault => fault === action) ||
   action === 'reset' ||
-  (mode !== 'netns' && rulesOf(action).load !== undefined)
+  (mode !== 'netns' && rulesOf(features, action).load !== undefined)
 
-export const canPlay = (action: LabAction, mode: LabMode): boolean =>
-  mode === 'sim' || isMeasurement(action) || action === 'stop-ping' || canApply(action, mode)
+export const canPlay = (features: Features, action: LabAction, mode: LabMode): boolean =>
+  mode === 'sim' || isMeasurement(action) || action === 'stop-ping' || canApply(features, action, mode)

@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import { workloadLine } from '../../flows/lines.ts'
 import { simulateLab } from '../../sim/lab.ts'
 import type { Topology } from '../../topology/topology.ts'
-import { parseLab } from '../lab-file.ts'
 import { readEvent } from './events.ts'
 import { planOf } from './workload-plan.ts'
 
@@ -16,7 +17,9 @@ afterAll(() => rmSync(directory, { recursive: true }))
 function labWith(table: string | Buffer, file = 'web.txt'): Topology {
   writeFileSync(join(directory, 'web.txt'), table)
   const events = `[at 0s: flows a b sizes=${file} load=8mbit for=10s]`
-  return parseLab('lab.yaml', `{version: 1, name: x, nodes: {a: , b: }, events: ${events}}`, { directory })
+  return parseLab('lab.yaml', `{version: 1, name: x, nodes: {a: , b: }, events: ${events}}`, {
+    directory,
+  })
 }
 
 describe('a table of sizes', () => {
@@ -124,7 +127,7 @@ describe('a table of sizes', () => {
 
   it('shows its mean and its largest size in the results', async () => {
     const [report] = (
-      await simulateLab({ ...labWith('# KB share\n1 0\n3 1\n9 1', 'web.txt count=2'), mode: 'sim' })
+      await simulateLab(FEATURES, { ...labWith('# KB share\n1 0\n3 1\n9 1', 'web.txt count=2'), mode: 'sim' })
     ).flows
     expect(report!.sizes).toEqual({ file: 'web.txt', meanBytes: 2_000, maxBytes: 3_000 })
     expect(workloadLine(report!).text).toContain('sizes from web.txt: mean 2.0 kB, largest 3.0 kB')
@@ -139,6 +142,8 @@ describe('a table of sizes', () => {
     expect(() => labWith(plain, 'other.txt')).toThrow(/^lab\.yaml:1:\d+: .*there is no file .*other\.txt/)
     expect(() => labWith(plain, '64KiB')).toThrow('for one size, write "size=64KiB"')
     const words = `flows a b sizes=${join(directory, 'web.txt')}`
-    expect(() => readEvent('at 0s', words, labWith(plain))).toThrow('only a lab file can name a table')
+    expect(() => readEvent(FEATURES, 'at 0s', words, labWith(plain))).toThrow(
+      'only a lab file can name a table',
+    )
   })
 })

@@ -1,4 +1,6 @@
 /** What events do to the faults of chosen traffic, and the instances of `impair` that carry these out. Pure. */
+
+import type { Features } from '../../../node/features.ts'
 import { seedOf } from '../../../stack/base/prng.ts'
 import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
 import { asHostRoute, isCidr } from '../../topology/addressing.ts'
@@ -49,14 +51,15 @@ export const linksOfTraffic = (topology: Topology, node: string): LabLink[] =>
   linksOf(topology, node).filter(({ upper }) => upper === undefined)
 
 /** Tells a node's own packets from those that it forwards. A node with one link needs none. */
-function ownPrefixes(topology: Topology, node: string): string[] {
+function ownPrefixes(features: Features, topology: Topology, node: string): string[] {
   if (linksOfTraffic(topology, node).length === 1) return []
-  const announced = announcedAddresses(nodeOf(topology, node)).map(asHostRoute).filter(isCidr)
+  const announced = announcedAddresses(features, nodeOf(topology, node)).map(asHostRoute).filter(isCidr)
   return [...addressesOfNode(topology, node).map(asHostRoute), ...announced]
 }
 
 /** The instances for one of a node's links. @param place - gives each link other random numbers */
 export function trafficImpairs(
+  features: Features,
   topology: Topology,
   faults: readonly TrafficFault[],
   node: string,
@@ -65,7 +68,7 @@ export function trafficImpairs(
   return faults
     .filter(fault => fault.node === node)
     .flatMap(fault => {
-      const own = { addresses: ownPrefixes(topology, node), port: fault.port ?? 0 }
+      const own = { addresses: ownPrefixes(features, topology, node), port: fault.port ?? 0 }
       const addresses = fault.peer === undefined ? [] : addressesOfNode(topology, fault.peer).map(asHostRoute)
       const far = { addresses, port: 0 }
       return (['out', 'in'] as const).flatMap(direction => {

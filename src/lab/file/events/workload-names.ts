@@ -1,5 +1,6 @@
 /** Checks the congestion controls and transports that `iperf` and `flows` name, against those of their stacks. */
 import { resolve } from 'node:path'
+import type { Features } from '../../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../../node/modules/module-loader.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
@@ -17,12 +18,16 @@ interface KnownNames extends ControlEnd {
 /** Services whose code may install a control or a transport that no file exports. */
 const RUN_CODE = ['own', 'app']
 
-async function namesOf(node: LabNode, { events = [], mode }: Topology): Promise<KnownNames> {
+async function namesOf(
+  features: Features,
+  node: LabNode,
+  { events = [], mode }: Topology,
+): Promise<KnownNames> {
   const { name, load = [], signing, kind, services } = node
   if (mode === 'netns' && kind === 'linux') return { node, own: 'kernel', transports: null }
   if (RUN_CODE.some(service => Object.hasOwn(services, service)))
     return { node, own: 'unknown', transports: null }
-  const gate = await trialCode(signing, '/')
+  const gate = await trialCode(features, signing, '/')
   const files = []
   for (const file of load) files.push(await loadModuleFile(file, '/', gate))
   // A lab may reload a file in order to show that the node refuses it.
@@ -39,7 +44,7 @@ async function namesOf(node: LabNode, { events = [], mode }: Topology): Promise<
 }
 
 /** @returns a message if an end lacks the event's transport, or a pair cannot run its control; else null */
-async function unknownName(event: LabEvent, topology: Topology): Promise<string | null> {
+async function unknownName(features: Features, event: LabEvent, topology: Topology): Promise<string | null> {
   const { action, targets, options } = event
   const { congestion, transport = 'tcp', udp } = options
   const senders = nodesIn(targets[0]!)
@@ -55,7 +60,7 @@ async function unknownName(event: LabEvent, topology: Topology): Promise<string 
     return null
   const ends = new Map<string, KnownNames>()
   for (const name of new Set([...senders, ...receivers])) {
-    const end = await namesOf(nodeOf(topology, name), topology)
+    const end = await namesOf(features, nodeOf(topology, name), topology)
     if (end.transports?.includes(transport) === false)
       return `${action}: ${name} has no transport named "${transport}"; known: ${end.transports.join(', ')}; list your own file under "modules"`
     ends.set(name, end)
@@ -70,9 +75,9 @@ async function unknownName(event: LabEvent, topology: Topology): Promise<string 
 }
 
 /** The results of {@link unknownName} for all events, in the order of the file. */
-export async function unknownNames(topology: Topology): Promise<(string | null)[]> {
+export async function unknownNames(features: Features, topology: Topology): Promise<(string | null)[]> {
   const messages = []
   for (const event of topology.events ?? [])
-    messages.push(isWorkload(event) ? await unknownName(event, topology) : null)
+    messages.push(isWorkload(event) ? await unknownName(features, event, topology) : null)
   return messages
 }

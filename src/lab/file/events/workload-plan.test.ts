@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import type { SizeTable } from '../../../node/flows/orders.ts'
 import { plannedFlows } from '../../../node/flows/schedule.ts'
 import type { WorkloadPlan } from '../../flows/plan.ts'
-import { type LabFileOptions, parseLab } from '../lab-file.ts'
+import type { LabFileOptions } from '../lab-file.ts'
 import { readEvent } from './events.ts'
 import { unknownNames } from './workload-names.ts'
 import { meanBytes, planOf, workloadMs } from './workload-plan.ts'
@@ -10,7 +12,7 @@ import { meanBytes, planOf, workloadMs } from './workload-plan.ts'
 const HEAD =
   'version: 1\nname: x\nethernet: true\nnodes: {a: , b: , n1..4: , pc: {kind: linux}, sw: {kind: switch}}\n'
 const lab = parseLab('lab.yaml', HEAD)
-const plan = (words: string): WorkloadPlan => planOf(readEvent('at 0s', words, lab), lab)
+const plan = (words: string): WorkloadPlan => planOf(readEvent(FEATURES, 'at 0s', words, lab), lab)
 
 function plansOf(events: readonly string[], options?: LabFileOptions): WorkloadPlan[] {
   const topology = parseLab('lab.yaml', `${HEAD}events: [${events.map(one => `at 0s: ${one}`)}]`, options)
@@ -140,7 +142,7 @@ describe('a workload is refused', () => {
   it('if a node lacks its congestion control or its transport', async () => {
     const events =
       'at 0s: heal, at 0s: flows n1..2 b size=8 congestion=x, at 0s: flows a b size=8 transport=y'
-    expect(await unknownNames(parseLab('lab.yaml', `${HEAD}events: [${events}]`))).toEqual([
+    expect(await unknownNames(FEATURES, parseLab('lab.yaml', `${HEAD}events: [${events}]`))).toEqual([
       null,
       expect.stringContaining('flows: n1 has no congestion control named "x"'),
       expect.stringContaining('flows: a has no transport named "y"'),

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { InprocLab } from '../../inproc/inproc-lab.ts'
+import { InprocLab, parseLab } from '../../../entry/lab.ts'
 import { nodeOf, type Topology } from '../../topology/topology.ts'
-import { parseLab } from '../lab-file.ts'
 import { routesOf } from '../routes/routes.ts'
 import { addressesOf } from './own-addresses.ts'
 

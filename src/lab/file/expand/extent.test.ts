@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { parseNodeConfig } from '../../../node/config/config.ts'
-import { parseLab } from '../lab-file.ts'
+import { parseLab } from '../../../entry/lab.ts'
+import { parseNodeConfig } from '../../../entry/node.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'extent-'))
 afterAll(() => rmSync(directory, { recursive: true }))

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { parseLab } from '../../../entry/lab.ts'
 import type { Topology } from '../../topology/topology.ts'
-import { parseLab } from '../lab-file.ts'
 
 const lab = (text: string): Topology => parseLab('f', `version: 1\nname: x\nethernet: true\n${text}`)
 

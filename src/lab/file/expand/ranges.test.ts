@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../lab-file.ts'
+import { parseLab } from '../../../entry/lab.ts'
 
 const lab = (nodes: string, links: string) =>
   parseLab('lab.yaml', `version: 1\nname: x\nnodes:\n  hub:\n  ${nodes}\nlinks:\n  - ${links}\n`)

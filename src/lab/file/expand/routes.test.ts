@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { InprocLab } from '../../inproc/inproc-lab.ts'
+import { InprocLab, parseLab } from '../../../entry/lab.ts'
 import { findLink, type Topology } from '../../topology/topology.ts'
-import { parseLab } from '../lab-file.ts'
 import { routesOf } from '../routes/routes.ts'
 
 const lab = (a: string, more = ''): Topology =>

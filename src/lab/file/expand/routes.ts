@@ -1,5 +1,6 @@
 /** Reads `routing`, and resolves the `routes` of nodes to interfaces and addresses of neighbours. */
 import { isIP } from 'node:net'
+import type { Features } from '../../../node/features.ts'
 import { parseAddress, parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
 import { asHostRoute, familyOf, subnetOf, usualHost } from '../../topology/addressing.ts'
 import { attempt, type Complain } from '../../topology/complaints.ts'
@@ -26,6 +27,7 @@ const DELAY_MS_MAX = 600_000
 
 /** @param places - each link's index in the file */
 export function expandRoutes(
+  features: Features,
   input: LabInput,
   lab: Topology,
   places: ReadonlyMap<LabLink, number>,
@@ -53,7 +55,7 @@ export function expandRoutes(
       complain(['nodes', node, 'tcp'], 'tcp is for nodes of kind stack; a kernel host has sysctls')
     const { routes: written = [], wireguard } = input.nodes[node] ?? {}
     const resolve = (route: LabRouteInput): PlannedRoute[] =>
-      resolveRoute(lab, node, route, wireguard !== undefined)
+      resolveRoute(features, lab, node, route, wireguard !== undefined)
     const own: PlannedRoute[] = []
     for (const [i, route] of written.entries())
       attempt(
@@ -118,6 +120,7 @@ export const interfaceOf = (lab: Topology, node: string, word: string): string |
  * @throws RangeError that says what is wrong
  */
 export function resolveRoute(
+  features: Features,
   lab: Topology,
   node: string,
   { to, via, link, metric, type }: LabRouteInput,
@@ -144,7 +147,7 @@ export function resolveRoute(
   if (isTunnel && via === undefined) return prefixes.map(to => ({ to, device: link, ...rank }))
   const all = nextHops(lab, node).filter(hop => device === undefined || hop.device === device)
   const wanted = via !== undefined && isIP(via) !== 0 ? usualHost(asHostRoute(via)) : via
-  const candidates = [...all, ...virtualHop(lab, node, all, wanted)]
+  const candidates = [...all, ...virtualHop(features, lab, node, all, wanted)]
   // IPv4 goes through an IPv6 next hop only if the file spells out both.
   const viaFamily = to !== 'default' && isIP(via ?? '') === 6 ? 6 : null
   const routes = prefixes.flatMap(to => {
@@ -172,6 +175,7 @@ interface NeighbourAddress {
 
 /** A virtual address that neighbours share is a next hop too, on the link whose subnet contains it. */
 function virtualHop(
+  features: Features,
   lab: Topology,
   start: string,
   hops: readonly NeighbourAddress[],
@@ -184,7 +188,7 @@ function virtualHop(
   )
   const device = link?.ends.find(end => end.node === start)?.interface
   const hop = hops.find(
-    each => each.device === device && announcedAddresses(nodeOf(lab, each.node)).includes(via),
+    each => each.device === device && announcedAddresses(features, nodeOf(lab, each.node)).includes(via),
   )
   return hop === undefined ? [] : [{ ...hop, via }]
 }

@@ -2,8 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import { nodeOf } from '../../topology/topology.ts'
-import { type LabFileOptions, parseLab } from '../lab-file.ts'
+import type { LabFileOptions } from '../lab-file.ts'
 import { namespaceConfigOf } from '../namespace-wiring.ts'
 
 /** `a` has one link, `r` has two, and `z` has none. */
@@ -172,7 +174,7 @@ describe('autopush for links', () => {
   const SETTING = { sockets: { control: 'control', ipc: 'ipc' }, fabric: '/fabric' }
   function plumbing(name: string, nodes: object, top: object) {
     const { lab, node } = read(nodes, top)
-    const { links = [], autopush } = namespaceConfigOf(lab, node(name), SETTING)
+    const { links = [], autopush } = namespaceConfigOf(FEATURES, lab, node(name), SETTING)
     return { autopush, ...Object.fromEntries(links.map(link => [link.name, link.modules])) }
   }
 

@@ -1,9 +1,9 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
+import { parseLab } from '../../../entry/lab.ts'
 import { asHostRoute, cidrAddress, contains, findOverlap, numberPrefix } from '../../topology/addressing.ts'
 import { nodeOf, type PlannedRoute, type Topology } from '../../topology/topology.ts'
 import { macOfEnd } from '../end-mac.ts'
-import { parseLab } from '../lab-file.ts'
 import { ShortestPaths } from './paths.ts'
 import { routesOf } from './routes.ts'
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import { nodeOf, type Topology } from '../../topology/topology.ts'
 import { inprocConfigOf, wiresOf } from '../inproc-wiring.ts'
-import { parseLab } from '../lab-file.ts'
 import { RouteTree } from './route-tree.ts'
 
 const tree = (ways: Record<string, string | null>) =>
@@ -39,7 +40,7 @@ function follow(topology: Topology, from: string, address: number): string[] {
   const way = [from]
   while (way.length <= topology.nodes.length) {
     const here = way.at(-1)!
-    const { routes = [] } = inprocConfigOf(topology, nodeOf(topology, here), wires, null)
+    const { routes = [] } = inprocConfigOf(FEATURES, topology, nodeOf(topology, here), wires, null)
     const covering = routes
       .map(({ to, link }) => ({ link, length: Number(to.split('/')[1]), start: numberOf(to) }))
       .filter(

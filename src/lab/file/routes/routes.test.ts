@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import { contains, numberPrefix } from '../../topology/addressing.ts'
 import { nodeOf, type Topology } from '../../topology/topology.ts'
-import { parseLab } from '../lab-file.ts'
 import { namespaceConfigOf } from '../namespace-wiring.ts'
 import { ShortestPaths } from './paths.ts'
 import { routesOf } from './routes.ts'
@@ -87,7 +88,8 @@ describe('lab/routes', () => {
     )
     const sockets = { control: false as const, ipc: '' }
     const forwards = ['a', 'r'].map(
-      name => namespaceConfigOf(closed, nodeOf(closed, name), { sockets, fabric: '/fabric' }).forwarding,
+      name =>
+        namespaceConfigOf(FEATURES, closed, nodeOf(closed, name), { sockets, fabric: '/fabric' }).forwarding,
     )
     expect(forwards).toEqual([true, false])
     expect(() => lab('nodes: {a: {kind: linux, forward: false}}')).toThrow('for nodes of kind stack')

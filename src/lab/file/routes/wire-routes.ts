@@ -1,6 +1,7 @@
 /** The routes of a stack whose links are wires to its neighbours. */
 
 import type { RouteConfig } from '../../../node/config/schema.ts'
+import type { Features } from '../../../node/features.ts'
 import {
   asHostRoute,
   cidrAddress,
@@ -45,8 +46,8 @@ export function carriesFrames({ ethernet, mode }: Topology, { kind }: LabLink): 
 const trees = new WeakMap<Topology, RouteTree<WireDestination>>()
 
 /** Virtual addresses in the subnet of a link. A namespace has a route to the whole subnet. */
-function virtualDestinations(lab: Topology, node: LabNode): WireDestination[] {
-  return announcedAddresses(node)
+function virtualDestinations(features: Features, lab: Topology, node: LabNode): WireDestination[] {
+  return announcedAddresses(features, node)
     .map(asHostRoute)
     .filter(isCidr)
     .flatMap(prefix => {
@@ -58,7 +59,7 @@ function virtualDestinations(lab: Topology, node: LabNode): WireDestination[] {
     })
 }
 
-function routeTree(lab: Topology): RouteTree<WireDestination> {
+function routeTree(features: Features, lab: Topology): RouteTree<WireDestination> {
   const topology = asRouted(lab)
   let tree = trees.get(topology)
   if (tree === undefined) {
@@ -75,7 +76,7 @@ function routeTree(lab: Topology): RouteTree<WireDestination> {
       ),
     )
     const all: WireDestination[] = [...ofNodes, ...onLinks]
-    for (const virtual of topology.nodes.flatMap(node => virtualDestinations(lab, node)))
+    for (const virtual of topology.nodes.flatMap(node => virtualDestinations(features, lab, node)))
       if (!all.some(({ prefix }) => overlaps(numberPrefix(prefix), numberPrefix(virtual.prefix))))
         all.push(virtual)
     tree = new RouteTree(all)
@@ -103,11 +104,16 @@ export function onWire(
 }
 
 /** No node of a lab with plain routes has more than this many. */
-export const plainRoutesMax = (lab: Topology): number => routeTree(lab).size
+export const plainRoutesMax = (features: Features, lab: Topology): number => routeTree(features, lab).size
 
 /** A file that mentions routes gets the same prefixes as in namespaces, so that the same route wins. */
-export function wireRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): RouteConfig[] {
-  if (hasPlainRoutes(lab)) return aggregatedRoutes(lab, node, wireTo)
+export function wireRoutes(
+  features: Features,
+  lab: Topology,
+  node: LabNode,
+  wireTo: WireFinder,
+): RouteConfig[] {
+  if (hasPlainRoutes(lab)) return aggregatedRoutes(features, lab, node, wireTo)
   const routes = routesOf(lab, node)
   const onSegments = nextHops(lab, node.name)
     .map(({ via, device }) => ({ to: asHostRoute(via), via, device }))
@@ -121,7 +127,12 @@ export function wireRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): Ro
 }
 
 /** A wire that carries IP packets has only one neighbour, so its routes need no next hop. */
-function aggregatedRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): RouteConfig[] {
+function aggregatedRoutes(
+  features: Features,
+  lab: Topology,
+  node: LabNode,
+  wireTo: WireFinder,
+): RouteConfig[] {
   const topology = asRouted(lab)
   const { firstHops } = new ShortestPaths(topology, node.name)
   const ways = new Map<Hop, (prefix: string) => string | null>()
@@ -139,7 +150,7 @@ function aggregatedRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): Rou
     if (hop !== undefined && !ways.has(hop)) ways.set(hop, wayOver(hop))
     return hop && ways.get(hop)
   })
-  const routes = routeTree(lab).routes(({ prefix, node: to, link }) =>
+  const routes = routeTree(features, lab).routes(({ prefix, node: to, link }) =>
     link !== null && near.has(link) ? null : (wayToNode[to]?.(prefix) ?? null),
   )
   return routes.map(({ to, link: way }) => {

@@ -58,6 +58,7 @@ async function start(
     await checkNodeRuns(lab, node)
     const enrol = (pid: number): EnrolledProgram => enrolProgram(lab.directory, name, pid)
     return await (await import('./on-stack.ts')).startOnStack(
+      lab.features,
       control,
       enrol,
       command,

@@ -2,7 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { EventLog } from '../../../node/base/event-log.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
-import { NODE_CODE } from '../../../node/gateway/network/guest-node.ts'
+import type { Features } from '../../../node/features.ts'
+import { nodeCode } from '../../../node/gateway/network/guest-node.ts'
 import { openNetwork } from '../../../node/gateway/network/open-network.ts'
 import { checkRealTimers, GuestNetwork } from '../../../node/gateway/network/start-network.ts'
 import { ServedPorts } from '../../../node/gateway/relay/served-ports.ts'
@@ -19,6 +20,7 @@ import type { StartedProgram } from './started-program.ts'
 
 /** @param enrol - makes the program's process one that the node's faults hit */
 export async function startOnStack(
+  features: Features,
   control: ControlClient,
   enrol: (pid: number) => EnrolledProgram,
   command: readonly string[],
@@ -29,7 +31,7 @@ export async function startOnStack(
   checkRealTimers()
   const opened = await openNetwork(
     { through: control.path },
-    async () => NODE_CODE,
+    async () => nodeCode(features),
     () => {},
   )
   let network: GuestNetwork

@@ -135,7 +135,7 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
   }
   // Its commands may have emptied its table.
   reserveNeighbours(lab, [name])
-  lab.record(journal => journal.write({ kind: 'started', node: name, as: nodeStart(node) }))
+  lab.record(journal => journal.write({ kind: 'started', node: name, as: nodeStart(lab.features, node) }))
 }
 
 /** No program runs while the host is silent, since its sends would fail. */

@@ -1,4 +1,6 @@
 /** A shared process of a lab. It carries out the orders that the lab's journal has for it; see orders.ts. */
+
+import type { Features } from '../../../node/features.ts'
 import { type SharedLife, SharedNodes } from '../../../node/process/shared-nodes.ts'
 import { netnsPath } from '../../../stack/host/namespace.ts'
 import { recordEnd } from '../../../stack/host/process/process-end.ts'
@@ -30,13 +32,14 @@ export class SharedProcess {
    * @param offset - the journal's size before this process was started, in bytes
    */
   constructor(
+    features: Features,
     directory: LabDirectory,
     name: string,
     namespaces: string,
     offset: number,
     sharesModules: boolean,
   ) {
-    this.nodes = new SharedNodes(sharesModules)
+    this.nodes = new SharedNodes(features, sharesModules)
     this.directory = directory
     this.name = name
     this.namespaces = namespaces

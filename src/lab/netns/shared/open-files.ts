@@ -62,7 +62,7 @@ export function checkOpenFiles(place: LabProcessContext, staying: readonly Proce
   const stacks = nodesHere(topology).filter(({ kind }) => kind !== 'linux')
   // To find the nodes that share takes time, and mostly the limit is far away.
   if (filesOf(topology, stacks)(processes) <= limit) return
-  const sharing = stacks.filter(node => sharesProcess(topology, node, configOf(place, node)))
+  const sharing = stacks.filter(node => sharesProcess(place.features, topology, node, configOf(place, node)))
   const { length } = sharing
   const filesFor = filesOf(topology, sharing)
   const needed = filesFor(processes)

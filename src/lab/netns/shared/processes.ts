@@ -56,7 +56,8 @@ export function startSharedEarly(place: LabProcessContext, journal: LabJournal):
   let missing = sharedProcessesMax(topology)
   for (const node of nodesHere(topology)) {
     if (missing === 0) return
-    if (node.kind === 'linux' || !sharesProcess(topology, node, configOf(place, node))) continue
+    if (node.kind === 'linux' || !sharesProcess(place.features, topology, node, configOf(place, node)))
+      continue
     startProcess(place, journal)
     missing--
   }
@@ -107,7 +108,7 @@ export class SharedProcesses {
     beginLife(directory, journal, node)
     shareEnd(directory.log(process.name), log)
     sendOrder(journal, { id: newId(), node: node.name, process }, 'start')
-    journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(this.place.features, node) })
     const ended = async (): Promise<string | null> => {
       const hasDied = !isAlive(process)
       const end = await endOf(log)

@@ -1,5 +1,6 @@
 /** Decides which nodes of a lab share processes, and how many processes they get. */
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
+import type { Features } from '../../../node/features.ts'
 import { reasonForOwnProcess } from '../../../node/process/sharing.ts'
 import { grantedCpus } from '../../../stack/host/process/granted.ts'
 import { endingTurn, graceMsOf, LAST_TURN } from '../../file/dependencies.ts'
@@ -15,18 +16,24 @@ export const sharedProcessesMax = ({ shareProcesses = 0 }: Topology): number =>
  * @returns null if it may share
  */
 export function ownProcessReason(
+  features: Features,
   { shareModules }: Pick<Topology, 'shareModules'>,
   node: LabNode,
   config: NodeConfigInput,
 ): string | null {
   if (node.ownProcess === true) return 'it has "ownProcess: true"'
   if ((node.ports ?? []).length > 0) return 'it publishes ports on the host'
-  const endsApart = endingTurn(node) < LAST_TURN || graceMsOf(node) > 0
+  const endsApart = endingTurn(features, node) < LAST_TURN || graceMsOf(features, node) > 0
   return (
-    reasonForOwnProcess(config, shareModules) ??
+    reasonForOwnProcess(features, config, shareModules) ??
     (endsApart ? 'its services must end before other nodes do' : null)
   )
 }
 
-export const sharesProcess = (topology: Topology, node: LabNode, config: NodeConfigInput): boolean =>
-  topology.shareProcesses !== undefined && ownProcessReason(topology, node, config) === null
+export const sharesProcess = (
+  features: Features,
+  topology: Topology,
+  node: LabNode,
+  config: NodeConfigInput,
+): boolean =>
+  topology.shareProcesses !== undefined && ownProcessReason(features, topology, node, config) === null

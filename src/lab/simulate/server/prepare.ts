@@ -1,5 +1,6 @@
 /** Prepares a server's data once, in a simulation of its own. */
 import { createHash } from 'node:crypto'
+import type { Features } from '../../../node/features.ts'
 import { refuse, type SimulateOptions } from '../options.ts'
 import { realServers, type Sim, type SimServer } from '../sim.ts'
 import { runPreparation, simulator } from '../simulate.ts'
@@ -16,8 +17,8 @@ export interface PrepareServer {
 const seedOf = (body: Preparation): number =>
   2 ** 30 + createHash('sha256').update(String(body)).digest().readUIntBE(0, 3)
 
-export function serverPreparer(encode: Parameters<typeof simulator>[0]): PrepareServer {
-  const simulate = simulator(encode, runPreparation)
+export function serverPreparer(features: Features, encode: Parameters<typeof simulator>[1]): PrepareServer {
+  const simulate = simulator(features, encode, runPreparation)
   return async (first: SimulateOptions | Preparation, second?: Preparation) => {
     const [options, body] = typeof first === 'function' ? [{}, first] : [first, second]
     if (typeof body !== 'function') refuse('write prepareServer(options, async sim => { …; return server })')

@@ -4,7 +4,8 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { rootCertificates } from 'node:tls'
-import { pluginHooks } from '../../given-plugins.ts'
+import type { Features } from '../../features.ts'
+import { hooksOf } from '../../features.ts'
 import { certificatesIn, filesOfPip, filesToCover, rootsAt, SYSTEM_FILES } from './known-roots.ts'
 
 /** All texts are PEM. The root's key exists only in memory. */
@@ -55,8 +56,8 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
 }
 
 /** @returns null if no plug-in makes certificates */
-export async function openMockRoot(): Promise<MockRoot | null> {
-  const issuer = await pluginHooks<GatewayHooks>()
+export async function openMockRoot(features: Features): Promise<MockRoot | null> {
+  const issuer = await hooksOf<GatewayHooks>(features)
     .find(plugin => plugin.makeMockIssuer)
     ?.makeMockIssuer?.()
   if (issuer === undefined) return null

@@ -8,6 +8,7 @@ import { controlSocketPath } from '../../base/state-dir.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { validNodeConfig } from '../../config/meaning.ts'
 import type { ControlPort } from '../../control/control.ts'
+import type { Features } from '../../features.ts'
 import { Node, type NodeOptions } from '../../node.ts'
 import { EventPlayer } from '../faults/event-player.ts'
 import type { GatewayFault } from '../faults/fault-options.ts'
@@ -58,7 +59,7 @@ export interface GuestNode {
 }
 
 /** Only the report of a mistake needs the parser of YAML. */
-async function configOf(options: GuestNodeOptions): Promise<NodeConfig> {
+async function configOf(features: Features, options: GuestNodeOptions): Promise<NodeConfig> {
   const { name = `exec-${process.pid}`, modules, load, mtu } = options
   const addresses = addressesOf(options).addresses.map(withLength)
   const file = {
@@ -70,11 +71,15 @@ async function configOf(options: GuestNodeOptions): Promise<NodeConfig> {
     modules: load,
     links: [{ name: 'tun0', driver: 'tun', addresses, mtu, modules }],
   }
-  return validNodeConfig(file) ?? (await import('../../config/config.ts')).checkNodeConfig(file)
+  return (
+    validNodeConfig(features, file) ??
+    (await import('../../config/config.ts')).checkNodeConfig(features, file)
+  )
 }
 
 /** Closes the descriptor if the start fails. */
 async function startOn(
+  features: Features,
   descriptor: number,
   options: GuestNodeOptions,
   onLinked: (node: Node) => void,
@@ -83,7 +88,11 @@ async function startOn(
   const untaken = [descriptor]
   const adopts = { takeDescriptor: () => untaken.pop()!, onLinked }
   try {
-    return await Node.start(await configOf(options), { directory, adopts, ...(events && { events }) })
+    return await Node.open(features, await configOf(features, options), {
+      directory,
+      adopts,
+      ...(events && { events }),
+    })
   } finally {
     for (const fd of untaken) loadShim().fdClose(fd)
   }
@@ -109,6 +118,7 @@ function reportUnusedModules(node: Node, modules: readonly string[], guest: Rese
 
 /** The guest's programs may run already: the node reads no packet before the gateway exists. */
 export async function startGuestNode(
+  features: Features,
   guest: { readonly descriptor: number } & ResetContext['guest'],
   options: GuestNodeOptions = {},
 ): Promise<GuestNode> {
@@ -117,7 +127,7 @@ export async function startGuestNode(
       options.through,
       options.events,
     )
-    return startGuestNode(guest, { ...options, through: undefined, outside }).catch(async error => {
+    return startGuestNode(features, guest, { ...options, through: undefined, outside }).catch(async error => {
       await outside.close()
       throw error
     })
@@ -126,7 +136,7 @@ export async function startGuestNode(
   let faults!: LinkFaults
   let port: ControlPort | undefined
   let modules: readonly string[] = []
-  const node = await startOn(guest.descriptor, options, linked => {
+  const node = await startOn(features, guest.descriptor, options, linked => {
     const { stream } = linked.links.get('tun0')!
     if (guest.pid !== undefined) watchGuestDrops(linked.loop, stream, guest.pid)
     // The gateway's own modules are not on the link yet.
@@ -191,9 +201,10 @@ export async function startGuestNode(
   }
 }
 
-const openMockRoot = async (): Promise<MockRoot | null> =>
-  (await import('../mocks/mock-root.ts')).openMockRoot()
-
 /** The steps of opening a network that load the stack. */
-export const NODE_CODE = { openMockRoot, startGuestNode }
-export type NodeCode = typeof NODE_CODE
+export const nodeCode = (features: Features) => ({
+  openMockRoot: async (): Promise<MockRoot | null> =>
+    (await import('../mocks/mock-root.ts')).openMockRoot(features),
+  startGuestNode: startGuestNode.bind(null, features),
+})
+export type NodeCode = ReturnType<typeof nodeCode>

@@ -9,12 +9,13 @@ import type { NodeEvent } from '../../base/event-log.ts'
 import { expectedKinds } from '../../base/expected-deviations.ts'
 import { type FailedModule, isOnLink } from '../../base/failed-module.ts'
 import { failureText } from '../../base/failure-words.ts'
+import type { Features } from '../../features.ts'
 import type { Node } from '../../node.ts'
 import type { GatewayCall } from '../decide.ts'
 import { readFaultEvents } from '../faults/fault-events.ts'
 import { type GatewayFault, readFaults, type WarnOfFault, warnOfValues } from '../faults/fault-options.ts'
 import type { PublishedPort } from '../relay/published-port.ts'
-import { type GuestNode, type GuestNodeOptions, NODE_CODE } from './guest-node.ts'
+import { type GuestNode, type GuestNodeOptions, nodeCode } from './guest-node.ts'
 import { isLogged } from './logged-deviations.ts'
 import { checkNetworkOptions } from './network-options.ts'
 import { type OpenNetwork, openNetwork } from './open-network.ts'
@@ -61,20 +62,9 @@ export function checkRealTimers(): void {
   clearImmediate(immediate)
 }
 
-/**
- * An isolated network in which unmodified programs run. All their traffic passes through a gateway, which can allow,
- * refuse or mock it. {@link startNetwork} returns one.
- *
- * A module's failure is a process warning, and makes `close()` reject. If the failure is intended, call
- * `node.dismissFailures()` first. `close()` also emits the verdict's deviations as process warnings, with the code
- * `PUTNEXT_DEVIATION`.
- */
+/** An isolated network for unmodified programs. `src/entry/gateway.ts` documents it. */
 export class GuestNetwork {
-  /**
-   * The node that runs the gateway. `node.status().gateway` has the gateway's counters. The node has 256 MiB of packet
-   * memory, and its device queues 16,384 packets. Do not give it a default route, because it accepts the programs'
-   * packets only for addresses to which it has no route. Its listeners receive only connections to its own addresses.
-   */
+  /** The node that runs the gateway. */
   readonly node: Node
   /**
    * The first 10,000 flows, each with the action that the gateway took. An attempt that a partition dropped is missing,
@@ -212,52 +202,21 @@ export class GuestNetwork {
   }
 }
 
-/**
- * Starts an isolated network in which you can run unmodified programs, and allow, refuse, mock or impair their traffic.
- *
- * The network keeps your process alive only while a program is running. A fake `Date` is allowed.
- *
- * The call fails after `process.seteuid()`, so use `process.setuid()`. A program differs from one on the host as
- * docs/guides/exec.md says, and in these small ways:
- *
- * - It has a second interface, `unused0`, which carries no traffic. Without it, Chromium would report that it is
- *   offline. Its address is `fe80::1`, or that of `tun0` on a kernel without IPv6.
- * - Its `/etc/resolv.conf` is private. If the host replaces its file, the program sees the new file for a moment. If
- *   the host has no such file, the program cannot create entries in `/etc`.
- * - Its `/etc/hosts` is a copy from the start if you use `connect` and the file gives several names to one external
- *   address. Only the first name keeps the address there, but `connect` still receives the real address.
- * - If `/etc/hosts` maps the machine's name to an address of the host, the name resolves to the guest first.
- * - ssh gets read-only copies of the root-owned files that its default configuration includes, at most 256 files of
- *   1 MiB each.
- *
- * A process named `guest-holder` keeps the namespaces open, and each program's parent is a `guest-keeper`. When the
- * network ends, even by SIGKILL, they kill all descendants and remove the temporary files. SIGKILL to a `guest-keeper`
- * kills only its program. SIGKILL to the whole process group leaves the temporary files if no program is running.
- * @throws StackError for invalid options, if fake timers are on, or if the system does not allow user namespaces or TUN
- * devices; nothing stays open then
- * @example
- * ```js
- * import { createServer } from 'node:http'
- * import { startNetwork } from 'putnext/gateway'
- *
- * const mock = createServer((request, response) => response.end(`mock of ${request.url}`))
- * const network = await startNetwork({ connect: ({ name }) => (name === 'api.example' ? mock : 'refuse') })
- * const { status, stdout } = await network.run('curl', ['--noproxy', '*', 'https://api.example/v1'])
- * console.log(status, stdout)
- * await network.close()
- * ```
- * Output:
- * ```text
- * 0 mock of /v1
- * ```
- */
-export async function startNetwork(options: GuestNetworkOptions = {}): Promise<GuestNetwork> {
+/** @throws StackError if the options are wrong, or the network cannot be made */
+export async function startNetwork(
+  features: Features,
+  options: GuestNetworkOptions = {},
+): Promise<GuestNetwork> {
   checkNetworkOptions('startNetwork', options)
   requireNode('putnext/gateway', process.versions)
   checkRealTimers()
   const { events = [], strict, ...plan } = options
   const rules = { isStrict: strict, expect: expectedKinds() }
-  const network = await openNetwork({ ...plan, timed: readFaultEvents(events) }, async () => NODE_CODE, warn)
+  const network = await openNetwork(
+    { ...plan, timed: readFaultEvents(events) },
+    async () => nodeCode(features),
+    warn,
+  )
   try {
     return Object.assign(new GuestNetwork(network, await network.startNode()), { rules })
   } catch (error) {

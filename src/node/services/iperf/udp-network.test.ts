@@ -1,7 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
-import { checkNodeConfig } from '../../config/config.ts'
-import { Node } from '../../node.ts'
 import { runClient } from './client.ts'
 import { readParameters } from './parameters.ts'
 import { IperfServer } from './server.ts'

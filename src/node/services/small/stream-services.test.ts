@@ -1,12 +1,11 @@
 // @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
+import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { checkNodeConfig } from '../../config/config.ts'
-import { Node } from '../../node.ts'
 import { StreamServices } from './stream-services.ts'
 
 const PORTS = { echo: 7, discard: 9, chargen: 19 }

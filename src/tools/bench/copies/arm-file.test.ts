@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
 import { loadArms } from './arm-file.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-arms-'))
@@ -16,7 +17,7 @@ function armFile(keys: string): string {
 
 it('an arm is standard but for what it names, and can be compared with another', async () => {
   const other = "name: 'other', against: 'mine', write: 'owned', device: { mtu: 9000 }"
-  expect(await loadArms([armFile(''), armFile(other)])).toMatchObject([
+  expect(await loadArms(FEATURES, [armFile(''), armFile(other)])).toMatchObject([
     { against: 'g', read: 'messages', write: 'messages', steps: { mtu: 1_500, offload: 'segmentation' } },
     { against: 'mine', read: 'messages', write: 'owned', steps: { mtu: 9_000, offload: 'segmentation' } },
   ])
@@ -37,5 +38,5 @@ it.each([
   ["modules: { link: [{ name: 'half' }] }", ': modules.link[0] must be a ModuleInfo (name, hiwat,'],
 ])('refuses %s', async (keys, text) => {
   const path = armFile(keys)
-  await expect(loadArms([path])).rejects.toThrow(path + text)
+  await expect(loadArms(FEATURES, [path])).rejects.toThrow(path + text)
 })

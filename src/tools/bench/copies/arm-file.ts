@@ -1,5 +1,6 @@
 /** Loads and checks the files of `--arm`. */
 import { inspect } from 'node:util'
+import type { Features } from '../../../node/features.ts'
 import { importFile } from '../../../node/modules/module-loader.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
@@ -26,9 +27,9 @@ const ONE_EACH = 'each arm of yours needs its own file and its own --arm'
 const EXAMPLE = "an arm looks like this: export default { version: 1, name: 'mine', write: 'owned' }"
 
 /** @throws StackError `ERR_BAD_CONFIG` that names the file and the key, `ERR_NOT_FOUND` */
-export async function loadArms(files: readonly string[]): Promise<UserArm[]> {
+export async function loadArms(features: Features, files: readonly string[]): Promise<UserArm[]> {
   if (files.length > ARMS_MAX) refuse(`a run takes at most ${ARMS_MAX} arms`, 'split them over several runs')
-  const arms = await Promise.all(files.map(loadArm))
+  const arms = await Promise.all(files.map(file => loadArm(features, file)))
   const builtIn = Object.keys(ARM_TEXTS).flatMap(id => [id, armName(id)])
   for (const arm of arms) {
     const others = arms.filter(other => other !== arm).map(({ name }) => name)
@@ -41,7 +42,7 @@ export async function loadArms(files: readonly string[]): Promise<UserArm[]> {
   return arms
 }
 
-export async function loadArm(file: string): Promise<UserArm> {
+export async function loadArm(features: Features, file: string): Promise<UserArm> {
   const { path, exported } = await importFile(file, process.cwd())
   const given = exported['default'] as { version?: unknown } | undefined
   if (isModuleInfo(given)) refuse(`${path} exports a module, not an arm`, 'measure it with --module')
@@ -57,8 +58,8 @@ export async function loadArm(file: string): Promise<UserArm> {
     wrong(`${path}: device.mtu`, `a whole number from ${MTU_MIN} to ${MTU_LARGE}`, mtu)
   const offload = choice(`${path}: device.offload`, device['offload'], ['segmentation', 'checksum', 'none'])
   const modules = fields(`${path}: modules`, arm['modules'], ['connection', 'link'])
-  const connection = pushes(`${path}: modules.connection`, modules['connection'])
-  const link = pushes(`${path}: modules.link`, modules['link'])
+  const connection = pushes(features, `${path}: modules.connection`, modules['connection'])
+  const link = pushes(features, `${path}: modules.link`, modules['link'])
   const read = choice(`${path}: read`, arm['read'], ['messages', 'copy'])
   const write = choice(`${path}: write`, arm['write'], ['messages', 'copy', 'owned'])
   const names = [...connection, ...link].map(({ info }) => info.name).join(', ') || 'none'
@@ -93,9 +94,9 @@ function choice<const Word extends string>(where: string, value: unknown, words:
   return words.find(word => word === value) ?? wrong(where, `one of ${words.join(', ')}`, value)
 }
 
-function pushes(where: string, list: unknown = []): OwnPush[] {
+function pushes(features: Features, where: string, list: unknown = []): OwnPush[] {
   if (!Array.isArray(list)) wrong(where, 'a list', list)
-  const registry = builtinModules()
+  const registry = builtinModules(features)
   return list.map((entry, i) => {
     const at = `${where}[${i}]`
     const { module = entry, options } = entry?.module ? fields(at, entry, ['module', 'options']) : {}

@@ -9,6 +9,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { forShell } from '../../../stack/base/text/shell.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
@@ -179,7 +180,7 @@ export const isDeviceless = async (module: string, options: unknown): Promise<bo
  * @throws StackError `ERR_HOST` if an arm fails, `ERR_PROTOCOL` if the received bytes differ from those sent,
  * `ERR_BAD_ARGUMENT`; or the signal's abort reason
  */
-export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResult> {
+export async function run(features: Features, options: CopiesBenchOptions = {}): Promise<CopiesResult> {
   const { quick = false, inproc = false, decideSeconds = 0, signal, onProgress } = options
   const isModuleOnly = options.module !== undefined && !options.arms?.length
   const plan = planOf(options, isModuleOnly)
@@ -187,7 +188,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   const { rounds = plan.rounds } = options
   const only: readonly CopiesArmId[] | undefined = options.only ?? pair
   refuseBadOptions(options, rounds)
-  const own = await loadArms(options.arms ?? [])
+  const own = await loadArms(features, options.arms ?? [])
   const begun = performance.now()
   const machine = describeMachine()
   const warnings = new Set<string>()
@@ -203,7 +204,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
     // First, so that the estimate of the time left covers all that follows.
     const modules = pair ? null : await timeModules(plan, options)
     const ports = site === null && !isModuleOnly ? await freePorts() : {}
-    const arms = transfersOf({ site, directory, file, ports, noPeers }, own, options, kind)
+    const arms = transfersOf(features, { site, directory, file, ports, noPeers }, own, options, kind)
       .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
       .flatMap(([id, make]) => {
         if (typeof make !== 'string') return [armOf(id, make(), plan, beside)]
@@ -388,6 +389,7 @@ const WITHOUT_COPIES = { read: 'messages', write: 'messages' } as const
 
 /** Lists each arm by id, with the reason if it cannot run here. Arms that are compared stand close together. */
 function transfersOf(
+  features: Features,
   shared: CopiesSite,
   own: readonly UserArm[],
   { module, moduleOptions }: CopiesBenchOptions,
@@ -396,7 +398,7 @@ function transfersOf(
   const by = kind === 'datagrams' ? kind : 'messages'
   const { site, noPeers } = shared
   const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
-  const noHash = site === null ? whyNoIntegrity() : NEEDS_TWO_STACKS
+  const noHash = site === null ? whyNoIntegrity(features) : NEEDS_TWO_STACKS
   const behind = (id: 'a' | 'b'): Made => [
     id,
     tryShim() === null ? 'the port needs the native addon' : () => behindPort(shared, id),

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { protocolHosts } from '../../../stack/transport/custom.ts'
@@ -54,7 +55,7 @@ const BOUNDARIES: Readonly<Record<InProcessArm, number>> = {
 }
 
 for (const id of Object.keys(STEPS) as (keyof typeof STEPS)[]) {
-  const reason = id === 'i' ? (whyNoIntegrity() ?? '') : ''
+  const reason = id === 'i' ? (whyNoIntegrity(FEATURES) ?? '') : ''
   describe.skipIf(reason !== '')(titled(`bench/copies: arm ${id} over a wire`, reason), () => {
     it('delivers every byte, in order', async () => {
       const { program } = await programOf(id)

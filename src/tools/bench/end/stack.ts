@@ -3,6 +3,7 @@
  * services.
  */
 
+import type { Features } from '../../../node/features.ts'
 import { NodeLoop } from '../../../node/loop/loop.ts'
 import { registerBuiltinModules } from '../../../node/modules/builtin-modules.ts'
 import { formatMac, macOfName } from '../../../stack/base/address/mac.ts'
@@ -46,6 +47,8 @@ export interface StackOptions {
   readonly memory?: BypassOptions
   /** Modules at the layer boundaries; none by default. */
   readonly steps?: CopySteps
+  /** The features whose modules those steps need. */
+  readonly features?: Features
   /** Path of a user's file. Its modules are pushed between IP and link, at both ends of a wire. See `own-kind.ts`. */
   readonly module?: string
   /** Options for those modules. Default: the options their tests use. */
@@ -81,7 +84,7 @@ export async function openStack(
   const own = { ...code, pushes: [...(code?.pushes ?? []), ...(options.pushes ?? [])] }
   if (options.steps?.hasIntegrity)
     own.pushes.unshift({
-      info: builtinModules().find(INTEGRITY),
+      info: builtinModules(options.features ?? []).find(INTEGRITY),
       options: { secret: 'only for a benchmark' },
     })
   const stack =
@@ -92,15 +95,15 @@ export async function openStack(
   return stack
 }
 
-export function builtinModules(): Registry {
+export function builtinModules(features: Features): Registry {
   const registry = new Registry()
-  registerBuiltinModules(registry)
+  registerBuiltinModules(features, registry)
   return registry
 }
 
 /** The module "integrity" comes with a plug-in. @returns the reason if it is not there, or null */
-export function whyNoIntegrity(): string | null {
-  return builtinModules().has(INTEGRITY) ? null : `no plug-in brings the module "${INTEGRITY}"`
+export function whyNoIntegrity(features: Features): string | null {
+  return builtinModules(features).has(INTEGRITY) ? null : `no plug-in brings the module "${INTEGRITY}"`
 }
 
 /** Pushes the layer-boundary modules around `link`, and builds a stack on that link. */

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../../node/config/config.ts'
-import { Node } from '../../../node/node.ts'
+import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { copiesByPlace, copiesPerDatagram } from './copy-counts.ts'
 
 describe('bench/copy-counts', () => {

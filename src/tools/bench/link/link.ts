@@ -10,6 +10,7 @@ import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
 import { askVerdict } from '../../../lab/netns/verdicts.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseRate, parseTime } from '../../../stack/base/text/units.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
@@ -45,7 +46,7 @@ const LINK = 'client--server'
 const WIRE_BYTES = 1_514 / 1_448
 
 /** @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if a load fails */
-export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
+export async function run(features: Features, options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios(
     'link',
     scenarios(() => lab),
@@ -54,15 +55,15 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const shim = requirePrivileges()
   if (chosen.some(({ name }) => name === 'delay' || name === 'packets')) await buildPeers(options)
   const name = `bench-${process.pid}`
-  await bringUp(parseLab(name, JSON.stringify({ ...LAB, name })), { shim })
-  const lab: RunningLab = new RunningLab(name, shim)
+  await bringUp(features, parseLab(features, name, JSON.stringify({ ...LAB, name })), { shim })
+  const lab: RunningLab = new RunningLab(features, name, shim)
   try {
     return await reportScenarios('link', chosen, 'the scheduler places all processes', 1.5, {
       ...TIMES,
       ...options,
     })
   } finally {
-    await removeLab(lab.directory, shim)
+    await removeLab(features, lab.directory, shim)
   }
 }
 

@@ -142,7 +142,10 @@ const benchLink: CommandSpec = {
   arguments: [scenarios(() => import('../../bench/link/link.ts'))],
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about three minutes)' }],
-  load: measuring(() => import('../../bench/link/link.ts')),
+  load: measuring(async features => {
+    const link = await import('../../bench/link/link.ts')
+    return { ...link, run: link.run.bind(null, features) }
+  }),
 }
 
 const benchExec: CommandSpec = {
@@ -344,9 +347,9 @@ const benchCopies: CommandSpec = {
       text: 'Save a full run as JSON (takes about ten minutes)',
     },
   ],
-  load: measuring(async () => {
+  load: measuring(async features => {
     const { run, needsUserNamespace } = await import('../../bench/copies/copies.ts')
-    return { run: ({ only: _, ...given }) => run(given), needsUserNamespace }
+    return { run: ({ only: _, ...given }) => run(features, given), needsUserNamespace }
   }),
 }
 

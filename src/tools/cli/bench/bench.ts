@@ -1,6 +1,7 @@
 /** `putnext bench`: runs a measurement and prints its report. */
 
 import { runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
+import type { Features } from '../../../node/features.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import { copiesText } from '../../bench/report/copies-text.ts'
@@ -30,7 +31,7 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
 }
 
 /** Loads the code of a benchmark. */
-export type Measure = () => Promise<{
+export type Measure = (features: Features) => Promise<{
   run(options: Given): Promise<BenchReport>
   /** Whether the command must run again in a user namespace to get its devices. */
   needsUserNamespace?(): boolean
@@ -48,10 +49,10 @@ async function ownModule(name: string | undefined): Promise<string | null> {
 
 export const bench =
   (load: Measure): CommandRun =>
-  async ({ args, out, signal }) => {
+  async ({ args, out, signal, host }) => {
     // Report progress first, because loading the code alone takes seconds on a busy machine.
     out.progress('preparing the measurement')
-    const { run, needsUserNamespace, isDeviceless } = await load()
+    const { run, needsUserNamespace, isDeviceless } = await load(await host.features())
     const file = args.string('output')
     const pages = file === undefined ? null : await import('./bench-report.ts')
     if (pages) checkWritable(file!)

@@ -20,7 +20,7 @@ import { buildHint, loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { toolPlugins } from '../plugin.ts'
+import { toolHooks } from '../plugin.ts'
 import { wrap } from '../text-layout.ts'
 import { guestDifferences } from './guest-differences.ts'
 import { type ProbeResult, trialDirectory, tryLab } from './trial-lab.ts'
@@ -59,6 +59,7 @@ export const doctor: CommandRun = async invocation => {
   await nextTurn()
   invocation.signal.throwIfAborted()
   const state = stateCheck()
+  const features = await invocation.host.features()
   const checks = [
     nodeCheck(process.versions.node),
     shim,
@@ -74,7 +75,7 @@ export const doctor: CommandRun = async invocation => {
     state,
     ok(
       'services',
-      declaredServices()
+      declaredServices(features)
         .map(([name]) => name)
         .join(', '),
     ),
@@ -87,7 +88,7 @@ export const doctor: CommandRun = async invocation => {
     exec: exec.state === 'ok',
   }
   const execDifferences = can.exec ? guestDifferences(privileges) : []
-  const more = await Promise.all(toolPlugins.get().flatMap(plugin => plugin.doctor?.(invocation) ?? []))
+  const more = await Promise.all(toolHooks(features).flatMap(plugin => plugin.doctor?.(invocation) ?? []))
   out.report(Object.assign({ checks, can, execDifferences }, ...more.map(({ fields }) => fields)), () => {
     const width = Math.max(...checks.map(check => labelOf(check).length))
     const lines = checks.flatMap(check => checkLines(check, width, out))

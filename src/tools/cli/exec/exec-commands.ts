@@ -123,7 +123,6 @@ export const EXEC_COMMAND: CommandSpec = {
       text: 'Connect to a database through the WireGuard node wg0',
     },
   ],
-  isLight: true,
   runsProgram: true,
   load: async () => (await import('./exec.ts')).exec,
 }

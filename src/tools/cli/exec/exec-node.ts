@@ -17,7 +17,7 @@ import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 
-export { NODE_CODE } from '../../../node/gateway/network/guest-node.ts'
+export { nodeCode } from '../../../node/gateway/network/guest-node.ts'
 
 async function readConnect(file: string): Promise<NetworkPlan['connect']> {
   const { importFile } = await import('../../../node/modules/module-loader.ts')

@@ -2,11 +2,9 @@
 
 import type { NetworkPlan } from '../../../node/gateway/network/open-network.ts'
 import { readAllowed } from '../../../node/gateway/rules/rules-file.ts'
-import { doWithoutPlugins } from '../../../node/given-plugins.ts'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import type { Invocation } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const LIST_FILE = 'putnext-allow.txt'
@@ -29,14 +27,6 @@ function checkOutput(file: string | undefined): void {
   checkWritable(file)
 }
 
-/** Loads the code that runs the node, which takes longer than many a program. */
-export async function loadExecNode(host: CommandHost, { isNodeFirst }: Pick<ExecPlan, 'isNodeFirst'>) {
-  // Only modules, mocks and a control port use the plug-ins.
-  if (!isNodeFirst) doWithoutPlugins()
-  else await host.loadPlugins?.()
-  return import('./exec-node.ts')
-}
-
 export async function planExec(invocation: Invocation): Promise<ExecPlan> {
   const { args } = invocation
   if (args.rest.length === 0)
@@ -56,6 +46,6 @@ export async function planExec(invocation: Invocation): Promise<ExecPlan> {
     ['connect', 'write', 'node', 'name'].some(name => args.string(name) !== undefined) ||
     ['module', 'publish', 'event', 'limit'].some(name => args.strings(name).length > 0)
   if (!isNodeFirst) return { options, listFile, isNodeFirst }
-  const { readNodeOptions } = await loadExecNode(invocation.host, { isNodeFirst })
+  const { readNodeOptions } = await import('./exec-node.ts')
   return { options: { ...options, ...(await readNodeOptions(invocation)) }, listFile, isNodeFirst }
 }

@@ -20,7 +20,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_FAILED, ExitError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { showVerdict, verdictRules } from '../verdict.ts'
-import { type ExecPlan, loadExecNode, planExec } from './exec-plan.ts'
+import { type ExecPlan, planExec } from './exec-plan.ts'
 
 /** Time that a program gets to end before the node is loaded, in ms. Loading cannot be interrupted. */
 const HEAD_START_MS = 10
@@ -38,15 +38,13 @@ export const exec: CommandRun = async invocation => {
   const rules = verdictRules(invocation)
   try {
     const writeList = listFile === undefined ? null : listWriter(out, listFile)
-    const load: LoadNodeCode = async () => (await loadExecNode(host, plan)).NODE_CODE
+    // Only modules, mocks and a control port use the features, which take long to load.
+    const features = plan.isNodeFirst ? await host.features() : []
+    const load: LoadNodeCode = async () => (await import('./exec-node.ts')).nodeCode(features)
     const network = await openNetwork(options, load, (_, text) => out.note(`putnext: ${text}`))
     let captureFailure: string | undefined
     const start = async (): Promise<GuestNode> =>
-      (await loadExecNode(host, { isNodeFirst: plan.isNodeFirst })).startNode(
-        network,
-        out,
-        text => (captureFailure ??= text),
-      )
+      (await import('./exec-node.ts')).startNode(network, out, text => (captureFailure ??= text))
     const exit = await runProgram(invocation, plan, network, start, ignoresHangup).finally(() =>
       network.close(args.number('close-timeout')),
     )

@@ -1,5 +1,5 @@
 /** Declaration of `putnext filter`; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE } from '../command.ts'
+import { type CommandSpec, NODE } from '../command.ts'
 
 const filter: CommandSpec = {
   name: 'filter',
@@ -65,4 +65,4 @@ const filter: CommandSpec = {
   load: async () => (await import('./filter.ts')).filter,
 }
 
-export const FILTER_COMMANDS = light([filter])
+export const FILTER_COMMANDS: readonly CommandSpec[] = [filter]

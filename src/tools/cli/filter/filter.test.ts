@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { runLine, type Said } from '../../../../test/support/cli/run-line.ts'
 import { HANG_S, until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
-import { parseLab } from '../../../lab/file/lab-file.ts'
+import { parseLab } from '../../../entry/lab.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-filter-'))
 const stop = new AbortController()

@@ -2,13 +2,17 @@
 import { labActions } from '../../../lab/file/events/actions.ts'
 import { actionWord } from '../../../lab/file/events/events.ts'
 import type { LabAction } from '../../../lab/topology/topology.ts'
+import type { Features } from '../../../node/features.ts'
 import type { TypedLine } from '../command.ts'
 import { linkEnds, namesInLabs } from '../names.ts'
 
-export function faultTargets({ positionals, options, current, env }: TypedLine): string[] {
+export function faultTargets(
+  features: Features,
+  { positionals, options, current, env }: TypedLine,
+): string[] {
   const [word = '', ...rest] = positionals
   const action = actionWord(word) as LabAction
-  const rules = labActions().get(action)
+  const rules = labActions(features).get(action)
   if (rules === undefined || action === 'heal') return []
   const [kind, count] = rules.targets
   const typed = rest.filter(one => !one.includes('='))

@@ -413,14 +413,14 @@ const fault: CommandSpec = {
     {
       name: 'ACTION',
       summary: 'the fault to inject or undo, such as down, impair or kill',
-      values: async () => (await import('./lab-fault.ts')).faultActions(),
+      values: async features => (await import('./lab-fault.ts')).faultActions(features),
     },
     {
       name: 'TARGET',
       summary:
         'a link such as n1--n2, or a node such as n1. For "partition", give groups of nodes, with commas ' +
         'within a group and spaces between groups. "heal" needs no target',
-      related: async line => (await import('./fault-targets.ts')).faultTargets(line),
+      related: async (line, features) => (await import('./fault-targets.ts')).faultTargets(features, line),
       optional: true,
       repeat: true,
     },

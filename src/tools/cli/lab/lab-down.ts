@@ -22,7 +22,8 @@ function reportEnd(directory: LabDirectory, out: Output): void {
 
 export const labDown: CommandRun = async invocation => {
   const { args, out } = invocation
-  const lab = await openLabToEnd(await labNameOf(args.required('LAB')))
+  const features = await invocation.host.features()
+  const lab = await openLabToEnd(features, await labNameOf(features, args.required('LAB')))
   const { name, directory } = lab
   if (!directory.exists && whyLabEnded(directory) === undefined) throw noSuchLab(name)
   const say = timed(out)
@@ -34,8 +35,9 @@ export const labDown: CommandRun = async invocation => {
   out.report({ name, ...removal })
 }
 
-export const labPrune: CommandRun = async ({ args, out }) => {
-  const labs = await pruneLabs({ shim: tryShim(), all: args.flag('all'), say: timed(out) })
+export const labPrune: CommandRun = async ({ host, args, out }) => {
+  const features = await host.features()
+  const labs = await pruneLabs(features, { shim: tryShim(), all: args.flag('all'), say: timed(out) })
   const failed = labs.some(lab => lab.error !== '')
   for (const { name, condition, removal, error } of labs) {
     if (error !== '') out.warn(`${name} (${condition}) cannot be removed: ${error}`)

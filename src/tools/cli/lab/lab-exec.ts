@@ -24,7 +24,8 @@ function checkShellInput(node: string): void {
 export const labExec: CommandRun = async invocation => {
   const { args, out, host } = invocation
   const { lab: labName, name: node } = resolveLabNode(args.required('NODE'))
-  const lab = await openLab(labName)
+  const features = await invocation.host.features()
+  const lab = await openLab(features, labName)
   const isShell = args.rest.length === 0
   if (isShell) checkShellInput(`${labName}/${node}`)
   // Node passes on only text. A command that runs again elsewhere gets that text, and does not warn again.

@@ -14,6 +14,7 @@ import type { LabAction, LabEvent } from '../../../lab/topology/topology.ts'
 import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { withTrace } from '../../../node/config/config.ts'
 import { withPresetKey } from '../../../node/config/impair-words.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { NAME_RANGE } from '../../../stack/base/text/name-range.ts'
@@ -22,25 +23,25 @@ import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { FAULT_FLAGS } from './fault-flags.ts'
 
-export const faultActions = (): string[] => ['down', 'up', ...labActions().keys()]
+export const faultActions = (features: Features): string[] => ['down', 'up', ...labActions(features).keys()]
 
-function actionOf(word: string): LabAction {
+function actionOf(features: Features, word: string): LabAction {
   const action = actionWord(word) as LabAction
-  if (labActions().has(action)) return action
-  throw new UsageError(`there is no fault "${word}"`, didYouMean(word, faultActions()))
+  if (labActions(features).has(action)) return action
+  throw new UsageError(`there is no fault "${word}"`, didYouMean(word, faultActions(features)))
 }
 
 const wordsOf = (action: LabAction, args: Arguments): readonly string[] =>
   action === 'impair' ? withPresetKey(args.list('TARGET')) : args.list('TARGET')
 
 /** The event's options, from flags and from words such as `every=1s`. */
-function optionsOf(action: LabAction, args: Arguments): LabEvent['options'] {
+function optionsOf(features: Features, action: LabAction, args: Arguments): LabEvent['options'] {
   const pairs = wordsOf(action, args).filter(word => word.includes('='))
   const options: Record<string, string> = Object.fromEntries(pairs.map(word => word.split(/=(.*)/s)))
   for (const { flag, key, means } of FAULT_FLAGS) {
     const value = args.flag(flag) ? means : args.string(flag)
     if (value === undefined) continue
-    if (action !== 'impair' && rulesOf(action).options?.[key] === undefined)
+    if (action !== 'impair' && rulesOf(features, action).options?.[key] === undefined)
       throw new UsageError(
         `${args.required('ACTION')} takes no --${flag}`,
         `it is for ${key === 'from' ? 'down, impair and clear' : 'impair'}`,
@@ -67,8 +68,12 @@ function onlyLab(): string {
 }
 
 /** The first target decides on the lab. */
-function targetsOf(action: LabAction, args: Arguments): { lab: string; targets: string[] } {
-  const [kind, count] = rulesOf(action).targets
+function targetsOf(
+  features: Features,
+  action: LabAction,
+  args: Arguments,
+): { lab: string; targets: string[] } {
+  const [kind, count] = rulesOf(features, action).targets
   const words = wordsOf(action, args).filter(word => !word.includes('='))
   if (words.length === 0 && count > 0)
     throw kind === 'groups'
@@ -97,14 +102,15 @@ function targetsOf(action: LabAction, args: Arguments): { lab: string; targets: 
 export const labFault: CommandRun = async invocation => {
   const { args, out } = invocation
   const word = args.required('ACTION')
-  const action = actionOf(word)
-  const options = optionsOf(action, args)
-  const { lab, targets } = targetsOf(action, args)
-  const handle = await openLab(lab)
+  const features = await invocation.host.features()
+  const action = actionOf(features, word)
+  const options = optionsOf(features, action, args)
+  const { lab, targets } = targetsOf(features, action, args)
+  const handle = await openLab(features, lab)
   const elsewhere = await handle.enter(invocation)
   if (elsewhere !== null) return elsewhere
   const { topology } = handle
-  const { event, words } = readFault(eventWords({ action, targets, options }), topology)
+  const { event, words } = readFault(features, eventWords({ action, targets, options }), topology)
   if (!(await handle.accepts(event)))
     throw new UsageError(
       `${event.forMs === undefined ? action : '"for="'} is a fault of simulations only`,
@@ -114,7 +120,7 @@ export const labFault: CommandRun = async invocation => {
   const awaited = action.endsWith('start') ? `${first} to be healthy` : `${action} of ${first}`
   const applied = handle.apply({ event, words }, invocation)
   const [before, after] = await reportIfSlow(text => out.note(text), awaited, applied)
-  const target = targets.join(rulesOf(action).targets[0] === 'groups' ? ' | ' : ' ')
+  const target = targets.join(rulesOf(features, action).targets[0] === 'groups' ? ' | ' : ' ')
   out.note(`${lab}: ${word} ${target}`.trimEnd())
   const removed = action === 'reset' ? [] : removedValues(before, after)
   if (removed.length > 0) {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
-import { parseLab } from '../../../lab/file/lab-file.ts'
+import { parseLab } from '../../../entry/lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }

@@ -36,7 +36,8 @@ export const labLogs: CommandRun = async invocation => {
   // The cable process has a log too.
   const isCable = second === FABRIC && knownLabs().includes(first!)
   const { lab, name } = isCable ? { lab: first!, name: FABRIC } : resolveLabNode(word)
-  const found = await (await openLab(lab)).log(name, invocation)
+  const features = await invocation.host.features()
+  const found = await (await openLab(features, lab)).log(name, invocation)
   return typeof found === 'number' ? found : await printLog(found, { lab, name }, invocation)
 }
 

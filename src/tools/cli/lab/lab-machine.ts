@@ -13,7 +13,8 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'
 
 async function perform(request: MachineRequest, { args, host, signal }: Invocation): Promise<unknown> {
-  const lab = new RunningLab(args.required('LAB'), loadShim())
+  const features = await host.features()
+  const lab = new RunningLab(features, args.required('LAB'), loadShim())
   switch (request.kind) {
     case 'status':
       return await labStatus(lab)

@@ -49,12 +49,14 @@ export const labNew: CommandRun = async ({ args, out }) => {
   out.note(`next: putnext lab up ${file}; putnext lab ping ${name}`)
 }
 
-export const labDraw: CommandRun = async ({ args, out }) => {
+export const labDraw: CommandRun = async ({ host, args, out }) => {
   const word = args.required('LAB')
   const settings = args.strings('set')
-  const running = settings.length > 0 ? null : new LabDirectory(await labNameOf(word)).readTopology()
+  const features = await host.features()
+  const running =
+    settings.length > 0 ? null : new LabDirectory(await labNameOf(features, word)).readTopology()
   const isRead = running === null && (existsSync(word) || settings.length > 0)
-  const topology = isRead ? readLab(word, { variables: variablesOf(settings) }) : running
+  const topology = isRead ? readLab(features, word, { variables: variablesOf(settings) }) : running
   if (topology === null) {
     const similar = similarFileHint(word)
     if (similar.hint === undefined) throw noSuchLab(word)
@@ -69,7 +71,8 @@ export const labDraw: CommandRun = async ({ args, out }) => {
 
 export const labPing: CommandRun = async invocation => {
   const { args, out } = invocation
-  const lab = await openLab(await labNameOf(args.required('LAB')))
+  const features = await invocation.host.features()
+  const lab = await openLab(features, await labNameOf(features, args.required('LAB')))
   const elsewhere = await lab.enter(invocation)
   if (elsewhere !== null) return elsewhere
   const { name, topology } = lab

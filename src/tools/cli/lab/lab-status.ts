@@ -100,14 +100,15 @@ function showVerdictOf(
 export const labStatusCommand: CommandRun = async invocation => {
   const { args, out } = invocation
   const word = args.optional('LAB')
-  const names = word === undefined ? knownLabs() : [await labNameOf(word)]
+  const features = await invocation.host.features()
+  const names = word === undefined ? knownLabs() : [await labNameOf(features, word)]
   if (word !== undefined && !new LabDirectory(names[0]!).exists) throw noSuchLab(names[0]!)
   const labs: unknown[] = []
   let healthy = true
   const verdicts: (() => boolean)[] = []
   const texts: string[] = []
   for (const name of names) {
-    const lab = await openLab(name).catch(error => {
+    const lab = await openLab(features, name).catch(error => {
       if (word === undefined && error instanceof TooOld) return error
       throw error
     })

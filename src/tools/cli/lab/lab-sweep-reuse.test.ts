@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
+import { FEATURES } from '../../../entry/features.ts'
 import { SweepInputs } from '../../sweep/inputs.ts'
 
 const labWith = (node: string): string => `version: 1
@@ -129,7 +130,7 @@ describe('a repeated sweep', () => {
 
   it('does not know the inputs of programs in namespaces', () => {
     write('exec.yaml', labWith('{ kind: linux, exec: [sleep 1] }'))
-    const inputs = new SweepInputs(at('exec.yaml'), { mode: 'netns' })
+    const inputs = new SweepInputs(FEATURES, at('exec.yaml'), { mode: 'netns' })
     inputs.labOf({})
     expect(inputs.namedInputs).toContainEqual(['unknown', 'a runs programs', ''])
   })

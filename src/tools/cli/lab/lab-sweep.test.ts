@@ -7,7 +7,8 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
-import { readLab } from '../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { readLab } from '../../../entry/lab.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 import { parseCsv } from '../../sweep/csv-rows.ts'
 import { SweepInputs } from '../../sweep/inputs.ts'
@@ -109,7 +110,10 @@ describe('lab sweep', () => {
     const rows = parseCsv('', read('out/results.csv'))
     expect(rows.map(row => `${row['delay']} ${row['seed']}`)).toEqual(['20ms 1', '20ms 2', '5ms 1', '5ms 2'])
     expect(new Set(rows.map(row => row['meanMs'])).size).toBe(4)
-    const { traffic } = await simulateLab(readLab(at('lab.yaml'), { variables: { delay: '5ms' }, seed: 2 }))
+    const { traffic } = await simulateLab(
+      FEATURES,
+      readLab(at('lab.yaml'), { variables: { delay: '5ms' }, seed: 2 }),
+    )
     expect(rows[3]).toMatchObject({ kind: 'ping', flow: 'a->b', meanMs: String(traffic[0]!.meanMs) })
     expect(JSON.parse(read('out/sweep.json'))).toMatchObject({ version: 1, node: process.versions.node })
     expect(read('out/index.html')).toContain(encodeURIComponent(read('out/ping-meanMs.svg')))
@@ -141,7 +145,7 @@ describe('lab sweep', () => {
   })
 
   it('notices a module that changes between two runs', () => {
-    const inputs = new SweepInputs(at('lab.yaml'), {})
+    const inputs = new SweepInputs(FEATURES, at('lab.yaml'), {})
     inputs.labOf({})
     inputs.checkFiles()
     writeFileSync(at('put.mjs'), `${FILES['put.mjs']}\n`)
@@ -152,7 +156,7 @@ describe('lab sweep', () => {
     const line = `lab sweep ${at('flows.yaml')} -o ${at('flows')} --seeds 1 --jobs 1`
     const run = () => runLine({ commands: COMMANDS, groups: GROUPS }, line)
     expect((await run()).code).toBe(0)
-    const inputs = new SweepInputs(at('flows.yaml'), {})
+    const inputs = new SweepInputs(FEATURES, at('flows.yaml'), {})
     inputs.labOf({})
     expect(inputs.hasScripts).toBe(false)
 

@@ -11,6 +11,7 @@ import { parseSeeds } from '../../../lab/sim/seeds.ts'
 import { refuseIgnored, withIgnored } from '../../../lab/topology/ignored.ts'
 import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
 import { VERSION } from '../../../node/base/version.ts'
+import type { Features } from '../../../node/features.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { grantedCpus } from '../../../stack/host/process/granted.ts'
@@ -34,15 +35,18 @@ import { tryLab } from './sweep-trial.ts'
 
 /** The steps of a sweep that depend on the lab's mode. */
 interface ModeSteps {
-  check?(topology: Topology): void
-  runners(folder: string, invocation: Invocation): LabRunner[]
+  check?(features: Features, topology: Topology): void
+  runners(folder: string, invocation: Invocation, features: Features): LabRunner[]
 }
 
 const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
-  netns: { check: checkPlayable, runners: (folder, { out }) => [realTimeRunner(inNamespaces, folder, out)] },
+  netns: {
+    check: checkPlayable,
+    runners: (folder, { out }, features) => [realTimeRunner(features, inNamespaces, folder, out)],
+  },
   inproc: {
     check: checkPlayable,
-    runners: (folder, { out }) => [realTimeRunner(inThisProcess, folder, out)],
+    runners: (folder, { out }, features) => [realTimeRunner(features, inThisProcess, folder, out)],
   },
   sim: {
     runners: (_folder, { args }) =>
@@ -66,7 +70,8 @@ export const labSweep: CommandRun = async invocation => {
   }
   for (const [file, rows] of besides) new SweepPlots(plan).checkBeside(file, rows)
   const rules = verdictRules(invocation)
-  const inputs = inputsOf(invocation)
+  const features = await invocation.host.features()
+  const inputs = inputsOf(features, invocation)
   const first = await checkAll(plan, inputs, invocation)
   const { mode } = first
   if (mode !== 'sim' && args.number('jobs') !== undefined)
@@ -102,7 +107,7 @@ export const labSweep: CommandRun = async invocation => {
       inputs,
       folder,
       saved,
-      runners: STEPS[mode].runners(path, invocation),
+      runners: STEPS[mode].runners(path, invocation, features),
       signal,
       onFinished: showProgress(plan, folder, out),
     })
@@ -113,14 +118,14 @@ export const labSweep: CommandRun = async invocation => {
   }
 }
 
-function inputsOf({ args, out }: Invocation): SweepInputs {
+function inputsOf(features: Features, { args, out }: Invocation): SweepInputs {
   const [file, mode] = [args.required('FILE'), args.string('mode')]
   const warned = new Set<string>()
   const warn = (text: string): void => {
     if (!warned.has(text) && !isInside()) out.warn(text)
     warned.add(text)
   }
-  return new SweepInputs(file, { warn, ...(mode === undefined ? {} : { mode }) })
+  return new SweepInputs(features, file, { warn, ...(mode === undefined ? {} : { mode }) })
 }
 
 /** Checks each combination as `lab up --dry-run` does. @returns the first lab */
@@ -130,6 +135,7 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
   const warnings = new Set<string>()
   const file = args.required('FILE')
   await using thread = new SimRunner(file)
+  const features = await invocation.host.features()
   for (const combination of plan.combinations) {
     const done = out.waiting(`checking ${combinationText(combination)}`)
     try {
@@ -141,12 +147,14 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
       if (topology.mode !== first.mode)
         throw new UsageError('the mode differs', 'run a separate sweep for each mode')
       // As in a run, the user's code must start fresh, and must not write to the command's stdout.
-      const hasCode = inputs.hasScripts || moduleFilesOf(topology).length > 0
-      for (const text of await (hasCode ? thread.check(topology, signal) : tryLab(file, topology))) {
+      const hasCode = inputs.hasScripts || moduleFilesOf(features, topology).length > 0
+      for (const text of await (hasCode
+        ? thread.check(topology, signal)
+        : tryLab(features, file, topology))) {
         if (!warnings.has(text)) out.warn(text)
         warnings.add(text)
       }
-      STEPS[topology.mode].check?.(topology)
+      STEPS[topology.mode].check?.(features, topology)
     } catch (error) {
       // An interruption ends the thread, which is no mistake in the lab.
       await nextTurn(null, { signal })

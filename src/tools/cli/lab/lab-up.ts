@@ -18,12 +18,13 @@ import { bringUp } from '../../../lab/netns/up.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import type { PlayedLab, PlayedReports } from '../../../lab/play/play.ts'
 import { playedInProcess } from '../../../lab/play/played-in-process.ts'
-import { labPlugins } from '../../../lab/plugin.ts'
+import { labHooks } from '../../../lab/plugin.ts'
 import { tuneForSimulation } from '../../../lab/sim/tune-compiler.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
 import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
+import type { Features } from '../../../node/features.ts'
 import { unlessAborted } from '../../../stack/base/abort.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
@@ -54,14 +55,14 @@ function describe(topology: Topology): object {
 /** The options that have an effect only with `--on`. */
 const MACHINE_OPTIONS = ['machines', 'engine-option', 'image', 'pod-patch', 'silence', 'udp-port', 'network']
 
-function readTopology({ args, out }: Invocation): Topology {
+function readTopology(features: Features, { args, out }: Invocation): Topology {
   const mode = args.string('mode')
   const seed = args.number('seed')
   const onMachines = args.string('on') !== undefined
   const idle = onMachines ? undefined : MACHINE_OPTIONS.find(option => args.string(option) !== undefined)
   if (idle !== undefined)
     throw new UsageError(`--${idle} needs --on`, 'say where the lab runs, as in --on ssh:a,b or --on slurm')
-  return readLab(args.required('FILE'), {
+  return readLab(features, args.required('FILE'), {
     name: args.string('name'),
     variables: variablesOf(args.strings('set')),
     portOffset: args.number('port-offset'),
@@ -80,10 +81,11 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
   const { planLaunch, launchLab } = await import('./lab-up-on.ts')
   // The refusals come first, or the other checks would ask the user to install an image that cannot be used.
   const plan = planLaunch(on, lab, invocation)
-  await checkOwnOptions(invocation.args.required('FILE'), plan.topology)
+  const features = await invocation.host.features()
+  await checkOwnOptions(features, invocation.args.required('FILE'), plan.topology)
   await preparePlay(lab, invocation)
   if (invocation.args.flag('dry-run')) return await dryRun(plan.topology, invocation)
-  await checkModuleFiles(lab, lab.nodes)
+  await checkModuleFiles(features, lab, lab.nodes)
   const { topology, ...launched } = await launchLab(plan, invocation)
   invocation.out.report({ ...describe(topology), ...launched })
   if (launched.result === 'up') return EXIT_DONE
@@ -107,7 +109,8 @@ function refuseIdleOptions({ mode }: Topology, { args }: Invocation): void {
 
 export const labUp: CommandRun = async invocation => {
   const { args, out } = invocation
-  const topology = readTopology(invocation)
+  const features = await invocation.host.features()
+  const topology = readTopology(features, invocation)
   refuseIdleOptions(topology, invocation)
   refuseIgnored(topology)
   const hasVerdict = !args.flag('dry-run') && (topology.mode !== 'netns' || args.flag('play'))
@@ -132,14 +135,16 @@ const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation):
   showVerdict(invocation.out, verdict, verdictRules(invocation, expect))
 
 /** Prints the warnings that would otherwise be only in the log of a node. */
-async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<void> {
-  const tried = topology.nodes.filter(node => labPlugins().some(plugin => plugin.needsTrial?.(node)))
+async function warnOfTrials(topology: Topology, { host, out }: Invocation): Promise<void> {
+  const features = await host.features()
+  const tried = topology.nodes.filter(node => labHooks(features).some(plugin => plugin.needsTrial?.(node)))
   if (tried.length === 0) return
   const { tryStart } = await import('../node/try-start.ts')
-  for (const config of trialConfigs(topology)) {
+  for (const config of trialConfigs(features, topology)) {
     if (!tried.some(({ name }) => name === config.name)) continue
     // The real start reports an error, with its context.
-    for (const text of await tryStart(config, '/').catch(() => [])) out.warn(`node ${config.name}: ${text}`)
+    for (const text of await tryStart(features, config, '/').catch(() => []))
+      out.warn(`node ${config.name}: ${text}`)
   }
 }
 
@@ -165,7 +170,7 @@ interface ModeSteps {
   /** Absent if the lab plays its events by itself. */
   preparePlay?(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined>
   /** What `--reconfigure` would do. Absent if a running lab cannot be changed. */
-  preview?(topology: Topology): Preview
+  preview?(features: Features, topology: Topology): Preview
   start(topology: Topology, invocation: Invocation, play?: PlayFile): Promise<number | undefined>
 }
 
@@ -184,7 +189,8 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   if (note !== null) out.note(note)
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
-  await checkOwnOptions(args.required('FILE'), topology)
+  const features = await invocation.host.features()
+  await checkOwnOptions(features, args.required('FILE'), topology)
   const play = await steps.preparePlay?.(topology, invocation)
   if (args.flag('dry-run')) return await dryRun(topology, invocation)
   return await steps.start(topology, invocation, play)
@@ -215,10 +221,13 @@ async function upInNamespaces(
   const say = timed(out)
   const shim = loadShim()
   const options = { shim, inUserNamespace: isInside(), say, warn: (text: string) => out.warn(text), signal }
-  const result = await (changes ? reconfigure(topology, options) : bringUp(topology, options))
+  const features = await invocation.host.features()
+  const result = await (changes
+    ? reconfigure(features, topology, options)
+    : bringUp(features, topology, options))
   out.report({ ...describe(topology), result })
   say(`the lab ${topology.name} is up${result === 'already' ? ' already, nothing was done' : ''}`)
-  const running = new RunningLab(topology.name, shim)
+  const running = new RunningLab(features, topology.name, shim)
   const isFine = result === 'up' || reportState(running.name, await labStatus(running), invocation)
   if (!isFine && result === 'already') return EXIT_FAILED
   const played = await play?.({ running, wasUp: result !== 'up' })
@@ -263,27 +272,33 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
       `${topology.name} has no events to play`,
       'add "events" to the file, or leave out --play',
     )
-  playableEvents(topology)
+  const features = await invocation.host.features()
+  playableEvents(features, topology)
   return async lab => {
-    const reports = await playEvents(topology, lab, eventPrinter(out), signal)
+    const reports = await playEvents(features, topology, lab, eventPrinter(out), signal)
     for (const line of workloadLines(reports)) out.line(line)
     if (signal.aborted) out.warn('the play was cut short, so its results are incomplete')
     return { reports, hasPassed: passes(topology, reports.verdict, invocation) }
   }
 }
 
-function previewInNamespaces(topology: Topology): Preview {
+function previewInNamespaces(features: Features, topology: Topology): Preview {
   const { name } = topology
-  if (new LabDirectory(name).exists) return previewChange(new RunningLab(name, loadShim()), topology)
+  if (new LabDirectory(name).exists)
+    return previewChange(new RunningLab(features, name, loadShim()), topology)
   return { lines: [`the lab ${name} is not up: all its nodes are new`] }
 }
 
-async function dryRun(topology: Topology, { args, out }: Invocation): Promise<undefined> {
+async function dryRun(topology: Topology, { args, out, host }: Invocation): Promise<undefined> {
   const { name, mode, nodes, links } = topology
-  await checkModuleFiles(topology, nodes)
-  const warnings = await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
+  const features = await host.features()
+  await checkModuleFiles(features, topology, nodes)
+  const warnings = await (await import('../node/try-start.ts')).tryStartAll(
+    features,
+    trialConfigs(features, topology),
+  )
   for (const text of warnings) out.warn(text)
-  const change = args.flag('reconfigure') ? STEPS[mode].preview?.(topology) : undefined
+  const change = args.flag('reconfigure') ? STEPS[mode].preview?.(features, topology) : undefined
   const machines = topology.machines?.names
   const placeOf = (node: string): string[] => (machines ? [machines[machineOf(topology, node)]!] : [])
   const rows = nodes.map(node => [node.name, node.kind, ...placeOf(node.name), node.addresses.join(' ')])
@@ -311,7 +326,8 @@ async function runHere(
   let played: JudgedReports | undefined
   let isCutShort = false
   let readVerdict = (): Verdict => CLEAN_VERDICT
-  await runInForeground(topology, {
+  const features = await invocation.host.features()
+  await runInForeground(features, topology, {
     say: timed(out),
     signal,
     onUp: async lab => {
@@ -344,11 +360,12 @@ async function simulate(topology: Topology, invocation: Invocation): Promise<num
   const results: string[] = []
   const onResult = (text: string): void => void results.push(text)
   const options = { say, onResult, ...(seconds === undefined ? {} : { seconds }) }
+  const features = await invocation.host.features()
   const report =
     secondsPerSecond === undefined
-      ? await unlessAborted(simulateLab(topology, options), signal)
+      ? await unlessAborted(simulateLab(features, topology, options), signal)
       : await withSite(topology, { say }, site =>
-          simulateLab(topology, { ...options, pace: { secondsPerSecond, signal, site } }),
+          simulateLab(features, topology, { ...options, pace: { secondsPerSecond, signal, site } }),
         )
   const lines = [...workloadLines(report), ...results]
   if (report.commands.length > 0)

@@ -11,6 +11,7 @@ import { playableEvents, playEvents } from '../../../lab/play/play.ts'
 import { playedInProcess } from '../../../lab/play/played-in-process.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadShim, tryShim } from '../../../stack/host/shim.ts'
 import type { FlowReports } from '../../sweep/rows.ts'
@@ -20,42 +21,53 @@ import type { Output } from '../output.ts'
 type Say = (text: string) => void
 
 /** @throws StackError if the lab measures nothing, or as {@link playableEvents} */
-export function checkPlayable(topology: Topology): void {
-  if (!playableEvents(topology).some(event => isWorkload(event) || event.action === 'ping'))
+export function checkPlayable(features: Features, topology: Topology): void {
+  if (!playableEvents(features, topology).some(event => isWorkload(event) || event.action === 'ping'))
     throw new StackError('ERR_BAD_CONFIG', 'the lab measures nothing: it has no event flows, iperf or ping', {
       hint: 'change the events, or use --mode sim',
     })
 }
 
 export async function inNamespaces(
+  features: Features,
   topology: Topology,
   say: Say,
   signal: AbortSignal,
   warn: Say,
 ): Promise<FlowReports> {
   const shim = loadShim()
-  await bringUp(topology, { shim, inUserNamespace: isInside(), say, warn, signal })
-  const running = new RunningLab(topology.name, shim)
-  const reports = await playEvents(topology, { running }, say, signal)
+  await bringUp(features, topology, { shim, inUserNamespace: isInside(), say, warn, signal })
+  const running = new RunningLab(features, topology.name, shim)
+  const reports = await playEvents(features, topology, { running }, say, signal)
   if (!running.directory.exists) throw new Error('another command has removed the lab')
   return reports
 }
 
-export async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal): Promise<FlowReports> {
+export async function inThisProcess(
+  features: Features,
+  topology: Topology,
+  say: Say,
+  signal: AbortSignal,
+): Promise<FlowReports> {
   let reports: FlowReports | undefined
-  await runInForeground(topology, {
+  await runInForeground(features, topology, {
     say,
     // The lab is to stay only until `onUp` has ended.
     signal: AbortSignal.abort(),
     onUp: async lab => {
-      reports = await playEvents(topology, playedInProcess(lab), say, signal)
+      reports = await playEvents(features, topology, playedInProcess(lab), say, signal)
     },
   })
   return reports!
 }
 
 /** @param folder - of the sweep. The lab is named after it, so that a lab of the user's is never touched. */
-export function realTimeRunner(run: typeof inNamespaces, folder: string, out: Output): LabRunner {
+export function realTimeRunner(
+  features: Features,
+  run: typeof inNamespaces,
+  folder: string,
+  out: Output,
+): LabRunner {
   const name = `sweep-${createHash('sha256').update(realpathSync(folder)).digest('hex').slice(0, 8)}`
   const say: Say = text => out.detail(text)
   // Every run would repeat the same warnings.
@@ -66,13 +78,13 @@ export function realTimeRunner(run: typeof inNamespaces, folder: string, out: Ou
   }
   const remove = async (): Promise<void> => {
     const directory = new LabDirectory(name)
-    if (directory.exists) await removeLab(directory, tryShim(), say)
+    if (directory.exists) await removeLab(features, directory, tryShim(), say)
   }
   return {
     async run(topology, signal) {
       // A sweep that was killed has left its lab.
       await remove()
-      return await run({ ...topology, name }, say, signal, warn).finally(remove)
+      return await run(features, { ...topology, name }, say, signal, warn).finally(remove)
     },
   }
 }

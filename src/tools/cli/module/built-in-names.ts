@@ -1,4 +1,6 @@
 /** The names that a user's module cannot have, because a node has them already. */
+
+import type { Features } from '../../../node/features.ts'
 import { registerBuiltinModules } from '../../../node/modules/builtin-modules.ts'
 import { isBuiltinQueue } from '../../../stack/module/impair/impair-options.ts'
 import { Registry } from '../../../stack/streams/registry.ts'
@@ -8,11 +10,11 @@ import { congestionNamed } from '../../../stack/transport/congestion/controls.ts
 const OF_RUNNING_NODE = ['ip', 'loop', 'ether', 'icmp', 'tcp', 'udp', 'tun', 'tap', 'ethernet', 'bypass']
 
 /** @param kind - as `module new --kind` names it */
-export function isBuiltInName(name: string, kind: string): boolean {
+export function isBuiltInName(features: Features, name: string, kind: string): boolean {
   if (kind === 'queue') return isBuiltinQueue(name)
   if (kind === 'congestion') return congestionNamed(name) !== undefined
   if (kind === 'state-machine') return false
   const registry = new Registry()
-  registerBuiltinModules(registry)
+  registerBuiltinModules(features, registry)
   return registry.has(name) || OF_RUNNING_NODE.includes(name)
 }

@@ -8,6 +8,7 @@ import type { AnyProtocol } from '../../../lab/sim/testing/protocol-bench.ts'
 import { protocolCompliance } from '../../../lab/sim/testing/protocol-compliance.ts'
 import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
+import type { Features } from '../../../node/features.ts'
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
 import {
   controlsOf,
@@ -38,7 +39,7 @@ import type { CongestionControl } from '../../../stack/transport/congestion/cont
 import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { type SeededCheck, toolPlugins } from '../plugin.ts'
+import { type SeededCheck, toolHooks } from '../plugin.ts'
 import { type CaseResult, keptText, printResults } from './check-report.ts'
 import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
@@ -184,14 +185,18 @@ export function checkExports(
 }
 
 /** The checks of the exports whose kinds belong to plug-ins. */
-export const seededChecks = async (exported: Readonly<Record<string, unknown>>): Promise<SeededCheck[]> =>
-  (await Promise.all(toolPlugins.get().map(plugin => plugin.moduleChecks?.(exported) ?? []))).flat()
+export const seededChecks = async (
+  features: Features,
+  exported: Readonly<Record<string, unknown>>,
+): Promise<SeededCheck[]> =>
+  (await Promise.all(toolHooks(features).map(plugin => plugin.moduleChecks?.(exported) ?? []))).flat()
 
 async function checkFile(invocation: Invocation, file: string): Promise<CaseResult[]> {
   const { args } = invocation
   await monitorStalls()
   const { exported } = await importFile(file, process.cwd())
-  const seeded = await seededChecks(exported)
+  const features = await invocation.host.features()
+  const seeded = await seededChecks(features, exported)
   const refuseAny = (options: readonly string[], what: string): void => {
     const given = options.find(name => [args.string(name) ?? []].flat().length > 0)
     if (given !== undefined) throw new UsageError(`--${given} is only for ${what}, and ${file} exports none`)

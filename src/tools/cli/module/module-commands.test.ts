@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../entry/features.ts'
 import { isBuiltInName } from './built-in-names.ts'
 import { labTemplate } from './lab-template.ts'
 
@@ -65,7 +66,7 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
       stderr: expect.stringContaining('warning: "loop" is built in'),
     })
     const kinds = ['plain', 'queue', 'congestion']
-    const takenFor = (name: string): string[] => kinds.filter(kind => isBuiltInName(name, kind))
+    const takenFor = (name: string): string[] => kinds.filter(kind => isBuiltInName(FEATURES, name, kind))
     expect(['impair', 'fq_codel', 'cubic', 'hop'].map(takenFor)).toEqual([
       ['plain'],
       ['queue'],

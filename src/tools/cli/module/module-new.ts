@@ -17,7 +17,7 @@ import { moduleTemplate } from './module-template.ts'
 /** Valid module names, as the module registry requires. */
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
 
-export const moduleNew: CommandRun = async ({ args, out }) => {
+export const moduleNew: CommandRun = async ({ host, args, out }) => {
   const name = args.required('NAME')
   if (!NAME.test(name) || name.endsWith('-'))
     throw new UsageError(
@@ -55,7 +55,8 @@ export const moduleNew: CommandRun = async ({ args, out }) => {
       .map(file => join(shown, file))
       .join('\n'),
   )
-  if (isBuiltInName(name, kind ?? 'plain'))
+  const features = await host.features()
+  if (isBuiltInName(features, name, kind ?? 'plain'))
     out.warn(`"${name}" is built in, so a node refuses yours: run "module new" again with another name`)
   const enter = shown === '.' ? '' : `cd ${shown}; `
   const test = kind === undefined ? 'node --test' : 'npm install; npm test'

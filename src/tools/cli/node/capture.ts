@@ -76,10 +76,10 @@ async function recorderOf(invocation: Invocation): Promise<PacketRecorder | numb
     const { withNodeNames } = await import('../../../lab/capture/node-names.ts')
     return withNodeNames(inLab.topology, options, resolved => stackRecorder(client, resolved))
   }
-  await host.loadPlugins?.()
   const { openLab } = await import('../../../lab/kinds/open-lab.ts')
   const { nodeRecorder } = await import('../../../lab/kinds/node-recorder.ts')
-  return await nodeRecorder(await openLab(named.lab, named.state), named.name, options, invocation)
+  const features = await invocation.host.features()
+  return await nodeRecorder(await openLab(features, named.lab, named.state), named.name, options, invocation)
 }
 
 async function recordTo(

@@ -5,15 +5,19 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
-import { checkNodeConfig } from '../../../node/config/config.ts'
+import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { ControlPort } from '../../../node/control/control.ts'
-import { Node } from '../../../node/node.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { createSocket } from '../../../stack/socket/index.ts'
 
 it('a datagram that comes back: what was copied, where, and for each byte of payload', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
-  const config = checkNodeConfig({ version: 1, name: 'n1', arena: { size: '4MiB' }, services: ['echo'] })
+  const config = checkNodeConfig({
+    version: 1,
+    name: 'n1',
+    arena: { size: '4MiB' },
+    services: ['echo'],
+  })
   const node = await Node.start(config, { shim: null })
   const port = await ControlPort.open(node, { path: join(directory, 'n1.sock') })
   try {

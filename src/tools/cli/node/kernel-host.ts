@@ -23,7 +23,8 @@ export class KernelHostTarget {
 
   /** @returns an exit code if the command had to run again, on the host's machine or in the lab's user namespace */
   static async open(host: KernelHostName, invocation: Invocation): Promise<KernelHostTarget | number> {
-    const lab = await openLab(host.lab, host.state)
+    const features = await invocation.host.features()
+    const lab = await openLab(features, host.lab, host.state)
     const exitCode = await lab.enter(invocation, { node: host.name })
     return exitCode ?? new KernelHostTarget(lab.requireNamespaces(), host.name)
   }

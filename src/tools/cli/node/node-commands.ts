@@ -11,7 +11,6 @@ const nodeStop: CommandSpec = {
   summary: 'shut a running node down gracefully',
   arguments: [NODE],
   examples: [{ command: 'node stop n1', text: 'Stop n1, with the same effect as SIGTERM' }],
-  isLight: true,
   load: async () => (await import('./node-status.ts')).nodeStop,
 }
 
@@ -31,7 +30,6 @@ const nodeStatus: CommandSpec = {
     { command: 'node status', text: 'List the nodes that run on this machine' },
     { command: 'node status inetd/n1 --events', text: 'Show one node and its recent events' },
   ],
-  isLight: true,
   load: async () => (await import('./node-status.ts')).nodeStatus,
 }
 
@@ -62,7 +60,6 @@ const nodeInspect: CommandSpec = {
     { command: 'node inspect n2 --port 9230', text: 'Debug a second node at the same time' },
   ],
   streams: true,
-  isLight: true,
   runsUntilStopped: true,
   load: async () => (await import('./node-inspect.ts')).nodeInspect,
 }
@@ -159,7 +156,6 @@ const plumb: CommandSpec = {
     { command: 'plumb n1 reload ./hop/hop.mjs --watch', text: 'Reload a module whenever you save its file' },
     { command: 'plumb n1 pop', text: "Remove the topmost module from the node's only link" },
   ],
-  isLight: true,
   runsUntilStopped: args => args.flag('watch'),
   load: async () => (await import('../plumb/plumb.ts')).plumb,
 }
@@ -224,7 +220,6 @@ const ping: CommandSpec = {
     { command: 'ping n1 10.77.1.1', text: 'Ping 10.77.1.1 from n1' },
     { command: 'ping pair/n1 fd77:2::2 -c 100 -i 10ms', text: 'Send 100 requests over IPv6, 10 ms apart' },
   ],
-  isLight: true,
   load: async () => (await import('./ping.ts')).ping,
 }
 
@@ -314,7 +309,6 @@ const capture: CommandSpec = {
       text: 'Capture on the Linux interface veth0 instead of on a node',
     },
   ],
-  isLight: true,
   runsUntilStopped: args => (args.number('count') ?? args.number('seconds')) === undefined,
   load: async () => (await import('./capture.ts')).capture,
 }
@@ -471,7 +465,6 @@ const copies: CommandSpec = {
     { command: 'copies n1 --count 1', text: 'Print the totals since the node started' },
   ],
   streams: true,
-  isLight: true,
   runsUntilStopped: args =>
     args.rest.length === 0 && args.number('count') === undefined && args.string('compare') === undefined,
   runsProgram: args => args.rest.length > 0,

@@ -68,7 +68,6 @@ export const NODE_RUN_COMMAND: CommandSpec = {
     { command: 'node run n1.yaml --dry-run', text: 'Check a configuration file without opening any device' },
     { command: 'node run n1.yaml --json 2>events.jsonl', text: "Save the node's events as lines of JSON" },
   ],
-  needsNoLab: true,
   runsUntilStopped: args => !args.flag('dry-run'),
   load: async () => (await import('./node-run.ts')).nodeRun,
 }

@@ -15,8 +15,9 @@ import { loneImpairKeys } from '../../../node/config/impair-entries.ts'
 import type { Contradiction } from '../../../node/config/meaning.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
 import { configured } from '../../../node/config/services.ts'
+import type { Features } from '../../../node/features.ts'
 import { collectLessOften, tuneCompiler } from '../../../node/loop/tune-v8.ts'
-import { agentOf, nodePlugins } from '../../../node/plugin.ts'
+import { agentOf, nodeHooks } from '../../../node/plugin.ts'
 import {
   type LifeOutcome,
   type LifeProcess,
@@ -41,11 +42,12 @@ export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   if (!args.flag('dry-run')) await out.beginDaemon()
-  const child = await joinSupervisor(host.env)
+  const features = await invocation.host.features()
+  const child = await joinSupervisor(features, host.env)
   const text = child?.text ?? readTextFile(file, { maxBytes: NODE_FILE_BYTES_MAX })
   const local = child?.text === undefined ? { directory: dirname(file), warn: out.warn.bind(out) } : undefined
   const config = withPort(
-    await readConfig(file, text, local),
+    await readConfig(features, file, text, local),
     args.string('ipc'),
     args.flag('ipc-mapped'),
     host.env,
@@ -53,11 +55,11 @@ export const nodeRun: CommandRun = async invocation => {
   const mistakes: Contradiction[] = []
   if (config.services.own) {
     const { checkOwnServices } = await import('../../../node/running/check-own-services.ts')
-    mistakes.push(...(await checkOwnServices(config.services, dirname(file), config.signing)))
+    mistakes.push(...(await checkOwnServices(features, config.services, dirname(file), config.signing)))
   }
   if (config.tcp.congestion !== undefined) {
     const { checkCongestion } = await import('../../../node/modules/check-modules.ts')
-    mistakes.push(...(await checkCongestion(config, config.modules, dirname(file))))
+    mistakes.push(...(await checkCongestion(features, config, config.modules, dirname(file))))
   }
   if (mistakes.length > 0) {
     const { ConfigFile } = await import('../../../node/config/yaml-reader.ts')
@@ -66,14 +68,13 @@ export const nodeRun: CommandRun = async invocation => {
   const control = controlPath(config, args.string('control'), host.env)
   if (args.flag('dry-run')) {
     for (const path of [control, config.ipc?.path]) if (path) checkSocketPath(path)
-    await invocation.host.loadPlugins?.()
     const { tryStart } = await import('./try-start.ts')
-    const warnings = await tryStart(config, dirname(file))
+    const warnings = await tryStart(features, config, dirname(file))
     for (const warning of warnings) out.warn(warning)
     const found =
       warnings.length === 0 ? 'nothing wrong' : `it can start, with ${counted(warnings.length, 'warning')}`
     out.report(
-      { file, config: withoutSecrets(config) },
+      { file, config: withoutSecrets(features, config) },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: ${found}`,
     )
     return EXIT_DONE
@@ -87,7 +88,15 @@ export const nodeRun: CommandRun = async invocation => {
     checkStateOwner(state)
     await removeStaleSockets(state)
   }
-  const plan = { file, config, control, events, published: published(args), tune: () => tuneFor(config) }
+  const plan = {
+    features,
+    file,
+    config,
+    control,
+    events,
+    published: published(args),
+    tune: () => tuneFor(features, config),
+  }
   const own: LifeProcess = {
     env: host.env,
     signal,
@@ -99,21 +108,24 @@ export const nodeRun: CommandRun = async invocation => {
     onReady: ipc => sayReady(invocation, plan, ipc),
   }
   if (child !== null) return report(out, await child.run(plan, own))
-  const run = (await agentOf(config)?.loadSupervisor()) ?? runAlone
+  const run = (await agentOf(features, config)?.loadSupervisor()) ?? runAlone
   if (run !== runAlone && plan.published.some(({ udp }) => udp !== undefined))
     throw new UsageError('a managed node cannot publish a port of UDP', 'publish it on another node')
   return report(out, await run(plan, own))
 }
 
-function tuneFor({ services }: NodeConfig): void {
-  const workloads = configured(services).map(({ info }) => info.workload)
+function tuneFor(features: Features, { services }: NodeConfig): void {
+  const workloads = configured(features, services).map(({ info }) => info.workload)
   if (!workloads.includes('long-loops')) tuneCompiler()
   if (workloads.includes('off-heap')) collectLessOften()
 }
 
 /** @returns null unless the supervisor of a managed node has started this process */
-async function joinSupervisor(env: LifeProcess['env']): Promise<{ text: string; run: RunNode } | null> {
-  for (const { agent } of nodePlugins()) {
+async function joinSupervisor(
+  features: Features,
+  env: LifeProcess['env'],
+): Promise<{ text: string; run: RunNode } | null> {
+  for (const { agent } of nodeHooks(features)) {
     const child = await agent?.joinSupervisor(env)
     if (child) return child
   }
@@ -150,19 +162,24 @@ const published = (args: Arguments): NodePlan['published'] =>
  * Loads the YAML parser only for hand-written files. A lab generates hundreds of JSON configs, and nodes start faster
  * without it.
  */
-async function readConfig(file: string, text: string, local: LocalFile | undefined): Promise<NodeConfig> {
+async function readConfig(
+  features: Features,
+  file: string,
+  text: string,
+  local: LocalFile | undefined,
+): Promise<NodeConfig> {
   const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
-  const config = lacksTraces ? null : validNodeConfig(writtenByProgram(text))
+  const config = lacksTraces ? null : validNodeConfig(features, writtenByProgram(text))
   // A lab has checked its impairments itself, together with its events.
   const isOfLab = process.env[BOARD_VARIABLE] !== undefined
   if (config !== null && (isOfLab || loneImpairKeys(config).length === 0)) return config
   if (isWireguardConf(text)) {
     const { nodeOfConf } = await import('../../../node/links/wireguard-link.ts')
     const { checkNodeConfig } = await import('../../../node/config/config.ts')
-    return checkNodeConfig(nodeOfConf(file, text))
+    return checkNodeConfig(features, nodeOfConf(file, text))
   }
   const { parseNodeConfig } = await import('../../../node/config/config.ts')
-  return parseNodeConfig(text, file, local)
+  return parseNodeConfig(features, text, file, local)
 }
 
 /** The content decides, since a node's file may have any name. Every node file has the key `version`. */

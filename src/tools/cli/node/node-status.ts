@@ -6,6 +6,7 @@ import { failureHint, failureText } from '../../../node/base/failure-words.ts'
 import { isFarNode } from '../../../node/base/far-node.ts'
 import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
+import type { Features } from '../../../node/features.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -16,7 +17,7 @@ import { verdictAt } from '../../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, UNREAD_PLACE, uniteVerdicts } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
-import { type StatusText, toolPlugins } from '../plugin.ts'
+import { type StatusText, toolHooks } from '../plugin.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 
@@ -43,10 +44,10 @@ export const nodeStatus: CommandRun = async invocation => {
 
 async function statusLines({ args, host }: Invocation, status: NodeStatus): Promise<string[]> {
   // The declarations of all services take longer to load than the rest of this command.
-  await host.loadPlugins?.()
   const { servicesText } = await import('../../../node/config/services-text.ts')
   const { name, version, pid, uptimeSeconds, arena, services, dns } = status
-  const { warnings, lines } = await remarksOn(status, args.required('NODE'))
+  const features = await host.features()
+  const { warnings, lines } = await remarksOn(features, status, args.required('NODE'))
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
     ...(status.nodesInProcess === undefined ? [] : [sharingLine(status.nodesInProcess)]),
@@ -56,7 +57,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
     ]),
     ...status.links.map(linkLine),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
-    `  services: ${servicesText(services, status.transport, Object.keys(status.unhealthyServices ?? {}), status.listening)}`,
+    `  services: ${servicesText(features, services, status.transport, Object.keys(status.unhealthyServices ?? {}), status.listening)}`,
     ...(status.transport === undefined ? [] : [`  transport of RPC: ${status.transport}`]),
     ...Object.entries(status.replace ?? {}).map(
       ([place, own]) => `  in place of ${place.toUpperCase()}: ${own}`,
@@ -72,19 +73,19 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
 }
 
 /** The failed modules, and the text of the plug-ins. @param node - its name on the command line */
-async function remarksOn(status: NodeStatus, node: string): Promise<StatusText> {
-  const texts = await Promise.all(toolPlugins.get().flatMap(plugin => plugin.statusText?.(status) ?? []))
+async function remarksOn(features: Features, status: NodeStatus, node: string) {
+  const texts = await Promise.all(toolHooks(features).flatMap(plugin => plugin.statusText?.(status) ?? []))
   const failures = (status.failedModules ?? []).map(one => ({
     message: failureText(one),
     hint: failureHint(one, node),
   }))
-  const lines = texts.flatMap(text => text.lines)
+  const lines = texts.flatMap(text => text.lines ?? [])
   // A plug-in may list a problem already.
-  const unhealthy = Object.entries(status.unhealthyServices ?? {})
+  const unhealthy: NonNullable<StatusText['warnings']> = Object.entries(status.unhealthyServices ?? {})
     .map(([name, problem]) => ({ message: `the service ${name} is unhealthy: ${problem}` }))
     .filter(({ message }) => !lines.some(line => line.includes(message)))
   return {
-    warnings: [...failures, ...unhealthy, ...texts.flatMap(text => text.warnings)],
+    warnings: [...failures, ...unhealthy, ...texts.flatMap(text => text.warnings ?? [])],
     lines,
   }
 }
@@ -118,7 +119,8 @@ async function allNodes(invocation: Invocation): Promise<number | undefined> {
   const nodes = found.map(({ name, alive, status }) => ({ name, alive, status }))
   const lines = (out.json ? [] : found).map(async ({ name, alive, status, trouble }) => {
     if (status === null) return `${name}: ${alive ? trouble : 'dead'}`
-    const warnings = (await remarksOn(status, name)).warnings.map(({ message }) => `; ${message}`)
+    const features = await invocation.host.features()
+    const warnings = (await remarksOn(features, status, name)).warnings.map(({ message }) => `; ${message}`)
     return `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${warnings.join('')}`
   })
   out.report({ nodes }, (await Promise.all(lines)).join('\n') || 'no node is running')

@@ -24,7 +24,6 @@ export const ping: CommandRun = async invocation => {
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
   const results: EchoResult[] = []
   const named = kernelHostOf(args.required('NODE'), invocation.host.env)
-  if (named) await invocation.host.loadPlugins?.()
   const onHost = named && (await (await import('./kernel-host.ts')).KernelHostTarget.open(named, invocation))
   if (typeof onHost === 'number') return onHost
   const address = onHost?.addressOf(args.required('ADDRESS')) ?? (await addressOnStack(invocation))

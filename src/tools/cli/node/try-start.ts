@@ -6,6 +6,7 @@ import { dirname, resolve } from 'node:path'
 import { World } from '../../../lab/sim/world.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { keysOfService, placedServices } from '../../../node/config/services.ts'
+import type { Features } from '../../../node/features.ts'
 import { isGiven } from '../../../node/links/given-addresses.ts'
 import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
 import { withContext } from '../../../node/links/links.ts'
@@ -15,7 +16,7 @@ import { checkNodeFiles } from '../../../node/process/dry-run.ts'
 import { kernelBindingOf } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { makeCaptureModule } from '../../../stack/module/capture/capture.ts'
-import { type DryRun, toolPlugins } from '../plugin.ts'
+import { type DryRun, toolHooks } from '../plugin.ts'
 
 /** Packet memory of a node that gets no packets, in bytes. */
 const ARENA_BYTES = 2 * 1024 * 1024
@@ -29,10 +30,10 @@ const dryCapture = makeCaptureModule(path => {
 })
 
 /** Leaves out the settings that depend on the host or a DHCP server. */
-function onItsOwn({ ipc, ...config }: NodeConfig): NodeConfig {
+function onItsOwn(features: Features, { ipc, ...config }: NodeConfig): NodeConfig {
   const learns = config.links.some(isGiven)
   const services: Record<string, unknown> = { ...config.services }
-  for (const { name, hosted, entry } of placedServices(config.services)) {
+  for (const { name, hosted, entry } of placedServices(features, config.services)) {
     const { kernel, address } = kernelBindingOf(entry)
     if (!kernel && !(learns && address)) continue
     const onNode = { ...(entry as object), kernel: undefined, address: undefined }
@@ -43,22 +44,34 @@ function onItsOwn({ ipc, ...config }: NodeConfig): NodeConfig {
 }
 
 /** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
-function folderMistakes({ services }: NodeConfig, dryRuns: readonly DryRun[], directory: string): string[] {
-  const folders = placedServices(services)
+function folderMistakes(
+  features: Features,
+  { services }: NodeConfig,
+  dryRuns: readonly DryRun[],
+  directory: string,
+): string[] {
+  const folders = placedServices(features, services)
     .filter(
       ({ info, hosted }) => info.inLab?.[hosted === null ? 'directory' : '*.directory'] === 'own-folder',
     )
     .map(one => [keysOfService(one).join('.'), (one.entry as { directory?: string }).directory])
-  return [...folders, ...dryRuns.flatMap(one => Object.entries(one.folders))].flatMap(([key, folder]) => {
-    let path = resolve(directory, folder ?? '/')
-    while (!existsSync(path) && path !== dirname(path)) path = dirname(path)
-    return statSync(path).isDirectory() ? [] : `${key}.directory: ${path} is a file`
-  })
+  return [...folders, ...dryRuns.flatMap(one => Object.entries(one.folders ?? {}))].flatMap(
+    ([key, folder]) => {
+      let path = resolve(directory, folder ?? '/')
+      while (!existsSync(path) && path !== dirname(path)) path = dirname(path)
+      return statSync(path).isDirectory() ? [] : `${key}.directory: ${path} is a file`
+    },
+  )
 }
 
 /** Finds the program and checks its signature or its syntax, but does not run it. */
-async function checkApp(module: string, directory: string, signing: NodeConfig['signing']): Promise<void> {
-  const { path } = await prepareFile(module, directory, await trialCode(signing, directory))
+async function checkApp(
+  features: Features,
+  module: string,
+  directory: string,
+  signing: NodeConfig['signing'],
+): Promise<void> {
+  const { path } = await prepareFile(module, directory, await trialCode(features, signing, directory))
   if (signing !== undefined || !/\.[cm]?js$/.test(path)) return
   const { status, stderr } = spawnSync(process.execPath, ['--check', path], { encoding: 'utf8' })
   const [, why] = (status === 1 && /^SyntaxError: (.*)/m.exec(stderr)) || []
@@ -67,17 +80,20 @@ async function checkApp(module: string, directory: string, signing: NodeConfig['
 }
 
 /** @returns warnings @throws StackError as starting the node would */
-export async function tryStart(config: NodeConfig, directory: string): Promise<string[]> {
+export async function tryStart(features: Features, config: NodeConfig, directory: string): Promise<string[]> {
   const dryRuns: DryRun[] = []
-  for (const plugin of toolPlugins.get())
+  for (const plugin of toolHooks(features))
     if (plugin.dryRun !== undefined) dryRuns.push(await plugin.dryRun(dryRuns.at(-1)?.config ?? config))
-  const alone = onItsOwn(dryRuns.at(-1)?.config ?? config)
+  const alone = onItsOwn(features, dryRuns.at(-1)?.config ?? config)
   const { name, services, signing } = alone
-  const mistakes = [...kernelSideMistakes(config, true), ...folderMistakes(config, dryRuns, directory)]
+  const mistakes = [
+    ...kernelSideMistakes(config, true),
+    ...folderMistakes(features, config, dryRuns, directory),
+  ]
   if (mistakes.length > 0) throw new StackError('ERR_BAD_CONFIG', mistakes.join('\n'))
-  const warnings = await checkNodeFiles(config, directory)
-  if (services.app !== null) await checkApp(services.app.module, directory, signing)
-  const world = new World()
+  const warnings = await checkNodeFiles(features, config, directory)
+  if (services.app !== null) await checkApp(features, services.app.module, directory, signing)
+  const world = new World(features)
   const machine = Object.assign(world.machine(name), { isDryRun: true })
   machine.wallErrorMs = Date.now() - machine.wallMs()
   machine.disk.isInstant = true
@@ -87,7 +103,7 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
     registry.unregister(dryCapture.name)
     registry.register(dryCapture)
   }
-  const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
+  const node = await world.still(Node.open(features, alone, { machine, directory, onCreated }))
   // Some mistakes show only in a service that has the node's links and routes.
   for (const { name, level, text } of node.events.since())
     if (name.endsWith('.misconfigured') || (level === 'warn' && MISTAKES.includes(name))) warnings.push(text)
@@ -99,11 +115,13 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
  * @param configs - the nodes of a lab, whose paths are absolute
  * @returns warnings, each with the name of its node
  */
-export async function tryStartAll(configs: Iterable<NodeConfig>): Promise<string[]> {
+export async function tryStartAll(features: Features, configs: Iterable<NodeConfig>): Promise<string[]> {
   const warnings: string[] = []
   for (const config of configs) {
     const node = `node ${config.name}`
-    const texts = await tryStart(config, '/').catch(error => Promise.reject(withContext(node, error)))
+    const texts = await tryStart(features, config, '/').catch(error =>
+      Promise.reject(withContext(node, error)),
+    )
     warnings.push(...texts.map(text => `${node}: ${text}`))
   }
   return warnings

@@ -12,6 +12,7 @@ import { type LabNode, linksOf, nodeOf, type Topology } from '../../../lab/topol
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { RouteConfig } from '../../../node/config/schema.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
@@ -62,13 +63,14 @@ export const route: CommandRun = async invocation => {
   const place = findInLab(invocation)
   if (action === 'add' && !how.via && !how.type) how.link ||= onlyLink(place)
   const isOfLab = place !== null && place.node.kind === 'linux'
-  const lab = isOfLab ? await openLab(place.lab.name, stateDirectory(host.env)) : null
+  const features = await invocation.host.features()
+  const lab = isOfLab ? await openLab(features, place.lab.name, stateDirectory(host.env)) : null
   const elsewhere = lab && (await lab.enter(invocation, { node: place!.node.name }))
   if (elsewhere !== null) return elsewhere
   const namespaces = lab?.namespaces()
   const table = namespaces ? kernelTable(namespaces, place!.node.name) : stackTable(nodeClient(invocation))
   if (!isChange) return await show(invocation, table, to && addressOf(to, place))
-  const wanted = spelledOut({ ...how, to: prefixOf(to!, how.via) }, place)
+  const wanted = spelledOut(features, { ...how, to: prefixOf(to!, how.via) }, place)
   await (action === 'add' ? add : remove)(table, wanted)
   out.note(`${action === 'add' ? 'added' : 'removed'} the ${table.name}'s route to ${wanted.to}`)
   out.report({ action, table: table.name, route: wanted })
@@ -98,11 +100,11 @@ function prefixOf(word: string, via = ''): string {
 }
 
 /** Replaces the names of a lab's nodes and links. Other addresses and interfaces are left to the table to judge. */
-function spelledOut(route: RouteConfig, place: NodeInLab | null): RouteConfig {
+function spelledOut(features: Features, route: RouteConfig, place: NodeInLab | null): RouteConfig {
   if (place === null || (!route.via && !route.link)) return route
   const { lab, node } = place
   try {
-    const found = resolveRoute(lab, node.name, route)[0]!
+    const found = resolveRoute(features, lab, node.name, route)[0]!
     return { ...route, via: found.via, link: linkOfRoute(lab, node.name, found) }
   } catch (error) {
     if (route.via && !isIP(route.via)) throw new StackError('ERR_BAD_ARGUMENT', (error as Error).message)

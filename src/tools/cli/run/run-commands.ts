@@ -65,7 +65,6 @@ const socks: CommandSpec = {
     },
     { command: 'socks n1', text: 'Run a proxy for your browser on localhost, port 1080' },
   ],
-  isLight: true,
   runsUntilStopped: args => args.rest.length === 0,
   runsProgram: args => args.rest.length > 0,
   load: async () => (await import('./socks.ts')).socks,

@@ -72,5 +72,6 @@ export const run: CommandRun = async invocation => {
 /** @returns null unless the control socket is that of a lab's node */
 async function labOf(socket: string): Promise<LabHandle | null> {
   const [name, state] = [basename(dirname(socket)), dirname(dirname(socket))]
-  return new LabDirectory(name, state).readTopology() === null ? null : await openLab(name, state)
+  // Entering a lab needs no feature, and loading them would slow the start.
+  return new LabDirectory(name, state).readTopology() === null ? null : await openLab([], name, state)
 }

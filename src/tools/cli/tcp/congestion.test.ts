@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
 import { until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
-import { startLab } from '../../../lab/sim/start-lab.ts'
+import { startLab } from '../../../entry/sim.ts'
 import { configureModule } from '../../../node/plumbing/plumbing.ts'
 import { attach } from '../../../stack/ipc/client.ts'
 import { connect } from '../../../stack/socket/net/net.ts'
@@ -90,7 +90,10 @@ describe('cli: congestion controls in virtual time', () => {
   })
 
   it('a simulated node runs it, and a listener keeps its own choice when that of the node changes', async () => {
-    const { world, lab } = await startLab({ modules: [MINE], nodes: { a: { tcp: { congestion: 'mine' } } } })
+    const { world, lab } = await startLab({
+      modules: [MINE],
+      nodes: { a: { tcp: { congestion: 'mine' } } },
+    })
     const node = lab.node('a')
     const listener = TcpListener.open(node.runtime, { port: 80, settings: { congestion: 'mine' } })
     configureModule(node.runtime, 'tcp', 'tcp', { congestion: 'bbr' })

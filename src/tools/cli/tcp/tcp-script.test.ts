@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers'
 import { describe, expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
+import { FEATURES } from '../../../entry/features.ts'
 import { runCli } from '../program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
@@ -54,7 +55,7 @@ describe('cli/tcp-script', () => {
     const stdin = Readable.from([`\ufeff${now}\r\n`, ...long, '\n', Buffer.from('"é"\n', 'latin1'), now])
     const stdout = new PassThrough()
     const printed = text(stdout)
-    const host = { stdin, stdout, stderr: new PassThrough(), env: {} }
+    const host = { features: async () => FEATURES, stdin, stdout, stderr: new PassThrough(), env: {} }
     await runCli(PROGRAM, ['tcp', 'script'], host, new AbortController().signal)
     stdout.end()
     const answers = (await printed)
@@ -80,7 +81,7 @@ describe('cli/tcp-script', () => {
   it('answers come while the input goes on', async () => {
     const stdin = new PassThrough()
     const stdout = new PassThrough()
-    const host = { stdin, stdout, stderr: new PassThrough(), env: {} }
+    const host = { features: async () => FEATURES, stdin, stdout, stderr: new PassThrough(), env: {} }
     const ended = runCli(PROGRAM, ['tcp', 'script'], host, new AbortController().signal)
     const next = (): Promise<string> =>
       new Promise(resolve => stdout.once('data', chunk => resolve(String(chunk))))

@@ -8,10 +8,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
 import { until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
-import { checkNodeConfig } from '../../../node/config/config.ts'
+import { FEATURES } from '../../../entry/features.ts'
+import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { ControlPort } from '../../../node/control/control.ts'
 import { Wires } from '../../../node/links/wires.ts'
-import { Node } from '../../../node/node.ts'
 import { createServer, type Server, type Socket } from '../../../stack/socket/net/net.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { runCli } from '../program.ts'
@@ -67,6 +67,7 @@ describe('cli/nc: the end of a connection', () => {
     await serve(() => {})
     expect((await run('nc -z FAR 10.0.0.1 80')).code).toBe(0)
     const host = {
+      features: async () => FEATURES,
       stdin: new PassThrough(),
       stdout: new PassThrough().resume(),
       stderr: new PassThrough().resume(),
@@ -88,7 +89,13 @@ describe('cli/nc: the end of a connection', () => {
     })
     const interrupt = new AbortController()
     const stdin = new PassThrough()
-    const host = { stdin, stdout: new PassThrough().resume(), stderr: new PassThrough().resume(), env: {} }
+    const host = {
+      features: async () => FEATURES,
+      stdin,
+      stdout: new PassThrough().resume(),
+      stderr: new PassThrough().resume(),
+      env: {},
+    }
     const ended = runCli(PROGRAM, ['nc', port.path, '10.0.0.1', '80'], host, interrupt.signal)
     stdin.write('hello')
     await until(() => received === 'hello', 'it arrives')
@@ -148,7 +155,13 @@ describe('cli/curl: connections and answers', () => {
       socket.write(answer)
     })
     const stdout = new PassThrough().once('data', () => peer.resetAndDestroy())
-    const host = { stdin: new PassThrough(), stdout, stderr: new PassThrough(), env: {} }
+    const host = {
+      features: async () => FEATURES,
+      stdin: new PassThrough(),
+      stdout,
+      stderr: new PassThrough(),
+      env: {},
+    }
     const words = ['curl', port.path, 'http://10.0.0.1/']
     expect(await runCli(PROGRAM, words, host, new AbortController().signal)).toBe(code)
     expect(String(host.stderr.read())).not.toContain('https')

@@ -1,6 +1,6 @@
 /** Declarations of the TCP and UDP commands, which use a node's own stack; see {@link CommandSpec}. */
 import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
-import { type CommandSpec, light, NODE, portOption } from '../command.ts'
+import { type CommandSpec, NODE, portOption } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const TRUST = { type: 'flag', summary: "connect with TLS, using the node's root CA and certificate" } as const
@@ -360,4 +360,4 @@ const iperf: CommandSpec = {
   load: async () => (await import('./iperf.ts')).iperf,
 }
 
-export const TRAFFIC_COMMANDS = light([nc, curl, serve, iperf])
+export const TRAFFIC_COMMANDS: readonly CommandSpec[] = [nc, curl, serve, iperf]

@@ -14,6 +14,7 @@ import { amountOf } from './iperf.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import '../node/node-run.ts'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
+import { FEATURES } from '../../../entry/features.ts'
 import { runCli } from '../program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
@@ -127,6 +128,7 @@ describe('cli/nc on TCP', () => {
   it('-w ends a connection that is silent', async () => {
     const stdin = new PassThrough()
     const host = {
+      features: async () => FEATURES,
       stdin,
       stdout: new PassThrough(),
       stderr: new PassThrough(),
@@ -314,7 +316,12 @@ describe('cli: commands that are cut short', () => {
 
   it('nc -l ends well while it has no connection', async () => {
     const interrupt = new AbortController()
-    const host = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() }
+    const host = {
+      features: async () => FEATURES,
+      stdin: new PassThrough(),
+      stdout: new PassThrough(),
+      stderr: new PassThrough(),
+    }
     host.stderr.on('data', text => String(text).includes('listening') && interrupt.abort())
     const env = { PUTNEXT_STATE_DIR: directory }
     expect(await runCli(PROGRAM, ['nc', 'n1', '-l', '8080', '-v'], { ...host, env }, interrupt.signal)).toBe(
@@ -327,7 +334,13 @@ describe('cli: commands that are cut short', () => {
     stdin.write('HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\nhalf')
     const [stdout, stderr] = [new PassThrough().resume(), new PassThrough()]
     const interrupt = new AbortController()
-    const host = { stdin, stdout, stderr, env: { PUTNEXT_STATE_DIR: directory } }
+    const host = {
+      features: async () => FEATURES,
+      stdin,
+      stdout,
+      stderr,
+      env: { PUTNEXT_STATE_DIR: directory },
+    }
     const serving = runCli(PROGRAM, ['nc', 'n1', '-l', '8080', '-v'], host, interrupt.signal)
     await until(() => String(stderr.read()).includes('listening'), 'it listens')
     const file = join(directory, 'got')

@@ -8,6 +8,7 @@ import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
+import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import type { Feed } from '../../view/feed.ts'
@@ -19,8 +20,8 @@ import { nodeClient } from '../remote/node-target.ts'
 
 export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
 
-async function runningFeed(name: string, state: string): Promise<Feed> {
-  const lab = await openLab(name, state)
+async function runningFeed(features: Features, name: string, state: string): Promise<Feed> {
+  const lab = await openLab(features, name, state)
   if (!lab.summary().up) throw notUp(lab.directory)
   return await openFeed(lab)
 }
@@ -42,7 +43,8 @@ export async function feedAround(invocation: Invocation): Promise<{ feed: Feed; 
       hint: `choose one: ${inLabs.join(', ')}`,
     })
   const [lab, node] = inLabs[0]!.split('/')
-  return { feed: await runningFeed(lab!, state), node: node! }
+  const features = await invocation.host.features()
+  return { feed: await runningFeed(features, lab!, state), node: node! }
 }
 
 const asksForRun = ({ args }: Invocation): boolean =>
@@ -74,7 +76,8 @@ async function readToRun(
   const [mode, seed] = [args.string('mode'), args.number('seed')]
   const variables = variablesOf(args.strings('set'))
   const options = { variables, ...(mode !== undefined && { mode }), ...(seed !== undefined && { seed }) }
-  const written = readLab(file, options)
+  const features = await invocation.host.features()
+  const written = readLab(features, file, options)
   const { name } = written
   if (up.includes(name) && !asksForRun(invocation)) {
     if (written.view?.watch)
@@ -86,9 +89,9 @@ async function readToRun(
       `${name} is not up, so it runs in one process; for namespaces, first run: putnext lab up ${file}`,
     )
   const read = (warn: (text: string) => void = () => {}): Topology => {
-    const lab = readLab(file, {
+    const lab = readLab(features, file, {
       ...options,
-      mode: readLab(file, options).mode === 'sim' ? 'sim' : 'inproc',
+      mode: readLab(features, file, options).mode === 'sim' ? 'sim' : 'inproc',
       warn,
     })
     refuseIgnored(lab)
@@ -143,20 +146,26 @@ export async function findFeed(invocation: Invocation, hooks: FeedHooks): Promis
       '--pace is for a simulation that this command starts',
       'name a lab file, with --mode sim',
     )
+  const features = await invocation.host.features()
   if ('topology' in found) {
     hooks.openOn?.(found.topology.view?.plumbing)
     const taken = await hooks.takeOver?.(found, state)
     if (taken) return taken
     const { file, topology } = found
-    await (await import('../../../lab/inspect/own-options.ts')).checkOwnOptions(file, topology)
-    return startFeed(topology, { pace, state, say: text => out.detail(text), simulate: hooks.simulate })
+    await (await import('../../../lab/inspect/own-options.ts')).checkOwnOptions(features, file, topology)
+    return startFeed(features, topology, {
+      pace,
+      state,
+      say: text => out.detail(text),
+      simulate: hooks.simulate,
+    })
   }
   if (asksForRun(invocation))
     throw new UsageError('--mode, --seed and --set are for a lab that this command starts', 'name a lab file')
   const { name } = found
   if (up.includes(name)) {
     hooks.openOn?.(plumbingOfRunning(found, state))
-    return runningFeed(name, state)
+    return runningFeed(features, name, state)
   }
   const nodes = knownNodes(host.env)
   if (name.endsWith('.sock') || nodes.some(node => node === name || node.endsWith(`/${name}`)))

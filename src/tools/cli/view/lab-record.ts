@@ -67,6 +67,7 @@ export const labRecord: CommandRun = async invocation => {
   if (path === undefined) throw new UsageError('the file is missing', 'write: -o lab.jsonl.gz')
   await out.beginDaemon()
   let exitCode: number = EXIT_DONE
+  const features = await invocation.host.features()
   const simulate = async (topology: Topology): Promise<Feed> => {
     const { fastSimFeed } = await import('../../view/sim-feed.ts')
     const { workloadExitCode } = await import('../lab/workload-results.ts')
@@ -74,7 +75,7 @@ export const labRecord: CommandRun = async invocation => {
       // A recording that is cut short on purpose is no failure. Its timeline shows the unfinished tests.
       if (seconds === undefined && !signal.aborted) exitCode = workloadExitCode(reports, out)
     }
-    return fastSimFeed(topology, seconds, () => file.hasRoom(), judge)
+    return fastSimFeed(features, topology, seconds, () => file.hasRoom(), judge)
   }
   const feed = await findFeed(invocation, { simulate })
   const file: RecordingFile = new RecordingFile(path, feed.outline)

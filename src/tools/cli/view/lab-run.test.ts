@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { readLab } from '../../../lab/file/lab-file.ts'
+import { readLab } from '../../../entry/lab.ts'
 import { LabProcess, type RunNews } from '../../view/live/lab-process.ts'
 
 const MODULE = `export default { name: 'hop', hiwat: 2, lowat: 1, read: { put() {} }, write: { put() {} },

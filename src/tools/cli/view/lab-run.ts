@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { checkModuleFiles } from '../../../lab/file/module-files.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
+import type { Features } from '../../../node/features.ts'
 import { hasCause, StackError } from '../../../stack/base/errors.ts'
 import { endIfStalledOrphan } from '../../../stack/host/process/own-process.ts'
 import type { RunNews, RunOrder } from '../../view/live/lab-process.ts'
@@ -16,14 +17,14 @@ const BEAT_MS = 200
 const send = (news: RunNews): Promise<unknown> => new Promise(done => process.send!(news, done))
 
 /** A stack knows only the names of its modules. The check of the lab's files also says which file defines which. */
-async function explained(error: unknown, { topology }: RunOrder): Promise<unknown> {
+async function explained(features: Features, error: unknown, { topology }: RunOrder): Promise<unknown> {
   const isNotFound = (one: unknown): boolean => one instanceof StackError && one.code === 'ERR_NOT_FOUND'
   if (!hasCause(error, isNotFound)) return error
-  const found = await checkModuleFiles(topology, topology.nodes).catch((thrown: unknown) => thrown)
+  const found = await checkModuleFiles(features, topology, topology.nodes).catch((thrown: unknown) => thrown)
   return isNotFound(found) ? found : error
 }
 
-export const labRun: CommandRun = async ({ signal }) => {
+export const labRun: CommandRun = async ({ host, signal }) => {
   if (process.send === undefined)
     throw new UsageError('only "putnext view" runs this command', 'use that one')
   // An orderly end would wait for connections to close, and delay the next run.
@@ -31,10 +32,15 @@ export const labRun: CommandRun = async ({ signal }) => {
   const order: RunOrder = JSON.parse((await once(input, 'line'))[0])
   // A module in an endless loop would keep this thread from seeing the end of stdin.
   await endIfStalledOrphan()
+  const features = await host.features()
   try {
     const { file, topology, state, pace } = order
-    await checkOwnOptions(file, topology)
-    const feed = await startFeed(topology, { pace, state, say: text => void send({ type: 'say', text }) })
+    await checkOwnOptions(features, file, topology)
+    const feed = await startFeed(features, topology, {
+      pace,
+      state,
+      say: text => void send({ type: 'say', text }),
+    })
     const beat = (): void => void send({ type: 'runs', pace: feed.controls!.abilities().pace })
     void feed.started!.then(() => {
       beat()
@@ -44,7 +50,10 @@ export const labRun: CommandRun = async ({ signal }) => {
     await send({ type: 'down' })
   } catch (error) {
     const { startMistake } = await import('../../view/live/mistake.ts')
-    await send({ type: 'mistake', mistake: startMistake(await explained(error, order), order.files) })
+    await send({
+      type: 'mistake',
+      mistake: startMistake(await explained(features, error, order), order.files),
+    })
   }
   process.exit()
 }

@@ -10,7 +10,8 @@ import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
 export async function labWatch({ args, out, host, signal }: Invocation): Promise<void> {
-  const lab = new RunningLab(args.required('LAB'), loadShim(), stateDirectory(host.env))
+  const features = await host.features()
+  const lab = new RunningLab(features, args.required('LAB'), loadShim(), stateDirectory(host.env))
   if (lab.topology.machines === undefined)
     throw new UsageError(`the lab ${lab.name} was not started with --on`, 'watch it with: putnext view')
   const input = host.stdin as Readable

@@ -25,6 +25,7 @@ export const view: CommandRun = async invocation => {
     return showFeed(invocation, await loading(invocation, word))
   const pace = args.number('pace')
   let plumbing: string | undefined
+  const features = await invocation.host.features()
   const feed = await findFeed(invocation, {
     openOn(node) {
       plumbing = node
@@ -32,7 +33,7 @@ export const view: CommandRun = async invocation => {
     async takeOver({ file, topology, read }, state) {
       if (!topology.view?.watch) return null
       const { LiveFeed } = await import('../../view/live/live-feed.ts')
-      return new LiveFeed(topology, { file, read, state, pace, out })
+      return new LiveFeed(features, topology, { file, read, state, pace, out })
     },
   })
   return showFeed(invocation, feed, plumbing === undefined ? {} : { opening: { plumbing } })

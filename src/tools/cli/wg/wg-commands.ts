@@ -1,5 +1,5 @@
 /** Declarations of the `putnext wg` commands; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE } from '../command.ts'
+import { type CommandSpec, NODE } from '../command.ts'
 
 const show: CommandSpec = {
   name: 'wg show',
@@ -57,4 +57,4 @@ const genpsk: CommandSpec = {
   load: async () => (await import('./wg-keys.ts')).wgGenpsk,
 }
 
-export const WG_COMMANDS = light([show, genkey, pubkey, genpsk])
+export const WG_COMMANDS: readonly CommandSpec[] = [show, genkey, pubkey, genpsk]

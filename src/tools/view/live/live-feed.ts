@@ -13,6 +13,7 @@ import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { isAlive } from '../../../lab/state/marks.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { FAILED_ROLE } from '../../../node/base/failure-words.ts'
+import type { Features } from '../../../node/features.ts'
 import { withImports } from '../../../node/modules/imported-paths.ts'
 import type { EntrySink, Outline, TimelineEntry } from '../../../node/watch/entries.ts'
 import type { CodeMistake, CodeStatus } from '../../timeline/answers.ts'
@@ -45,6 +46,7 @@ export interface LiveOptions {
 }
 
 export class LiveFeed implements Feed {
+  private readonly features: Features
   outline: Outline
   readonly origin: string
   controls: LabControls | null = null
@@ -56,13 +58,14 @@ export class LiveFeed implements Feed {
   private pace: number | undefined
   private readonly options: LiveOptions
 
-  constructor(topology: Topology, options: LiveOptions) {
+  constructor(features: Features, topology: Topology, options: LiveOptions) {
+    this.features = features
     this.topology = topology
     this.options = options
     this.pace = options.pace
     this.outline = outlineOf(topology)
     this.origin = originInOneProcess(topology)
-    const file = basename(moduleFilesOf(topology)[0] ?? options.file)
+    const file = basename(moduleFilesOf(features, topology)[0] ?? options.file)
     this.code = { file, state: 'starts', saves: 0, mistake: null }
   }
 
@@ -90,7 +93,7 @@ export class LiveFeed implements Feed {
     const file = resolve(this.options.file)
     const saves = new Saves()
     // The lab file is refused while one of its modules is missing.
-    saves.add([file, ...moduleFilesOf(this.topology)])
+    saves.add([file, ...moduleFilesOf(this.features, this.topology)])
     try {
       this.topology = this.options.read()
     } catch (error) {
@@ -98,7 +101,7 @@ export class LiveFeed implements Feed {
       return saves.next(signal)
     }
     const { topology, pace } = this
-    const named = moduleFilesOf(topology)
+    const named = moduleFilesOf(this.features, topology)
     saves.add(named.flatMap(one => [one, `${one}.minisig`]))
     const files = [...withImports(named), file]
     saves.add(files)
@@ -175,7 +178,7 @@ export class LiveFeed implements Feed {
   }
 
   private attach(directory: LabDirectory): void {
-    const { controls, outline } = oneProcessFeed(directory, this.topology)
+    const { controls, outline } = oneProcessFeed(this.features, directory, this.topology)
     this.outline = outline
     this.controls = { ...controls!, abilities: () => ({ ...controls!.abilities(), pace: this.pace ?? null }) }
     this.code = { ...this.code, state: 'runs', mistake: null }

@@ -1,7 +1,6 @@
 /** Declares the service `view`: the page of `putnext view` for this node alone. */
 import * as v from 'valibot'
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
-import { isProtected } from '../../../node/services/hooks.ts'
 import { ipAddress, portOption, serviceOptions } from '../../../node/services/options.ts'
 
 export const VIEW_PORT = 7388
@@ -39,10 +38,9 @@ export const view = declareService({
   // The page shows the heads of all packets, so the default rule is empty.
   underTrust: { protocols: ['http/1.1'], rules: { view: [] } },
   dryRun: ({ port, address }, { network }) => address && network.listenStreams({ port, address }),
-  check({ address, ticket, plumb }, node) {
+  check({ address, ticket, plumb }, node, hasTrust) {
     // The key exists only where its plug-in is given.
     const hasAudit = node.audit !== undefined
-    const hasTrust = isProtected(node)
     if (plumb && hasAudit)
       return { key: 'plumb', message: 'changes by the page would not be in the audit log: use putnext plumb' }
     if (address === undefined || ticket !== undefined || hasTrust) return null

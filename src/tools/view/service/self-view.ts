@@ -27,7 +27,7 @@ export type SelfViewedNode = WatchedNode &
 
 function outlineOf(node: SelfViewedNode): Outline {
   const { name, config } = node
-  const services = configured(config.services).map(service => service.name)
+  const services = configured(node.features, config.services).map(service => service.name)
   return {
     name,
     mode: 'node',

@@ -3,6 +3,7 @@
 import * as v from 'valibot'
 import { nodeSchema } from '../../../../node/config/schema.ts'
 import { ConfigFile } from '../../../../node/config/yaml-reader.ts'
+import type { Features } from '../../../../node/features.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
@@ -20,8 +21,9 @@ import { nodesText, waitForNodes } from './config-wait.ts'
 const EFFECTS_MAX = 10
 
 /** The centre keeps values as they are given, and checks them as part of each node's file. */
-const valuesSchema = () => v.union([nodeSchema(), v.custom(() => true)])
-const layersSchema = () => v.record(v.string(), v.object({ values: valuesSchema() }))
+const valuesSchema = (features: Features) => v.union([nodeSchema(features), v.custom(() => true)])
+const layersSchema = (features: Features) =>
+  v.record(v.string(), v.object({ values: valuesSchema(features) }))
 
 export interface ProposalSummary {
   readonly id: string
@@ -85,10 +87,10 @@ async function conclude(invocation: Invocation, call: CentreCall, answer: Change
 }
 
 const changeCommand =
-  (name: string, requestOf: (args: Invocation['args']) => object): CommandRun =>
+  (name: string, requestOf: (args: Invocation['args'], features: Features) => object): CommandRun =>
   async invocation => {
     const { args, out } = invocation
-    const request = { ...requestOf(args), message: args.string('message') }
+    const request = { ...requestOf(args, await invocation.host.features()), message: args.string('message') }
     const call = await openCentre(invocation)
     const answer = await call<ChangeAnswer>(
       `config.${name}${args.flag('dry-run') ? '.dry-run' : ''}`,
@@ -104,12 +106,12 @@ const YAML_FORM = /^(?:\s*#.*\n)*\s*(?:[[{"']|[|>][+-]?\n|---\n|- |[\w.-]+:\s)/
 const YAML_WORD = /^(?:[+-]?\.?\d[\w.+-]*|[Tt]rue|TRUE|[Ff]alse|FALSE|null)$/
 
 /** All other text is taken as it is: YAML would join its lines, and drop its comments, tags and anchors. */
-function settingOf([key, text]: readonly string[]): [string, unknown] {
+function settingOf(features: Features, [key, text]: readonly string[]): [string, unknown] {
   if (text!.trim() === '')
     throw new UsageError(`${key} has no value`, '"putnext config unset" removes a value')
   const isYaml = YAML_FORM.test(text!) || YAML_WORD.test(text!)
   const file = new ConfigFile(key!, isYaml ? text! : JSON.stringify(text))
-  const value = file.settingAt(valuesSchema(), parseKey(key!))
+  const value = file.settingAt(valuesSchema(features), parseKey(key!))
   // JSON would turn these into null, which removes the key.
   JSON.stringify(value, (_, inner) => {
     if (typeof inner !== 'number' || Number.isFinite(inner)) return inner
@@ -118,11 +120,11 @@ function settingOf([key, text]: readonly string[]): [string, unknown] {
   return [key!, value]
 }
 
-export const configSet = changeCommand('set', args => {
+export const configSet = changeCommand('set', (args, features) => {
   const words = args.list('SETTING')
   const pairs =
     words.length === 2 && !words[0]!.includes('=') ? [words] : words.map(word => pairOf(word, 'KEY=VALUE'))
-  return { target: args.required('TARGET'), values: pairs.map(settingOf) }
+  return { target: args.required('TARGET'), values: pairs.map(pair => settingOf(features, pair)) }
 })
 
 export const configUnset = changeCommand('unset', args => ({
@@ -171,11 +173,11 @@ export const configGroup = changeCommand('group', args => {
   return { name: args.required('NAME'), remove: args.flag('remove'), settings }
 })
 
-export const configApply = changeCommand('apply', args => {
+export const configApply = changeCommand('apply', (args, features) => {
   const path = args.required('FILE')
   const file = new ConfigFile(path, readTextFile(path))
   // The centre checks it too, but only this check can name lines.
-  file.check(documentSchema, v.object({ groups: layersSchema(), nodes: layersSchema() }))
+  file.check(documentSchema, v.object({ groups: layersSchema(features), nodes: layersSchema(features) }))
   return { document: file.value }
 })
 

@@ -3,6 +3,7 @@
 import { Document, visit } from 'yaml'
 import { nodeSchema } from '../../../../node/config/schema.ts'
 import { defaultAt } from '../../../../node/config/schema-keys.ts'
+import type { Features } from '../../../../node/features.ts'
 import { printable, printableLines } from '../../../../stack/base/text/printable.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
@@ -54,8 +55,8 @@ export const configExport: CommandRun = async invocation => {
   invocation.out.report(document, () => yamlText(document))
 }
 
-function defaultText(key: string): string {
-  const value = defaultAt(nodeSchema(), parseKey(key))
+function defaultText(features: Features, key: string): string {
+  const value = defaultAt(nodeSchema(features), parseKey(key))
   return `${key} has no value, so its default applies${value === null ? '' : `: ${value}`}`
 }
 
@@ -64,8 +65,9 @@ export const configWhy: CommandRun = async invocation => {
   const node = args.required('NODE')
   const answer = await ask(invocation, 'why', { node, key: args.optional('KEY') })
   const { labels, ignoredLabels, groups, keys, pending, refused } = answer
+  const features = await invocation.host.features()
   const lines = keys.flatMap(({ key, value, sources, ignored, localBy }) => [
-    value === undefined ? defaultText(key) : `${key} = ${valueText(value)}`,
+    value === undefined ? defaultText(features, key) : `${key} = ${valueText(value)}`,
     ...sources.map(({ source, value: given, change }, at) => {
       const made =
         change === null ? '' : ` (change ${change.number}, ${timeText(change.atMs)}, ${byText(change)})`

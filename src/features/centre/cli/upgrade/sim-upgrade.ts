@@ -7,15 +7,16 @@ import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../../tools/cli/exit-codes.t
 import { runUpgrade } from '../../lab/upgrade/run.ts'
 
 export async function runUpgrades(
-  { args, out, signal }: Invocation,
+  { host, args, out, signal }: Invocation,
   kind: 'bad' | 'good',
   seeds: SeedList,
 ): Promise<number> {
   const options = { nodes: args.number('nodes') ?? 100, say: (text: string) => out.detail(text) }
   let [runs, failed] = [0, 0]
+  const features = await host.features()
   for (const seed of seeds) {
     if (signal.aborted) break
-    const result = await runUpgrade(kind, seed, options)
+    const result = await runUpgrade(features, kind, seed, options)
     const { problems, flaw, faults, upgrade } = result
     runs++
     if (problems.length > 0) failed++

@@ -3,6 +3,7 @@
 import { judgeRecovery } from '../../../../distributed/campaign/recovery.ts'
 import { clockStep, lastingDelay } from '../../../../lab/sim/fault-kinds.ts'
 import type { LabEvent } from '../../../../lab/topology/topology.ts'
+import type { Features } from '../../../../node/features.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { drawFaults } from '../../../store/lab/campaign/faults.ts'
 import type { UpgradeStatus, UpgradeSummary } from '../../service/upgrade/answers.ts'
@@ -130,12 +131,13 @@ async function requireOnDisks(site: UpgradeSite, version: string): Promise<void>
 
 /** Runs a bad upgrade, whose flaw the seed chooses, under faults; or a good one, while the centres die. */
 export async function runUpgrade(
+  features: Features,
   kind: 'bad' | 'good',
   seed: number,
   options: UpgradeRunOptions,
 ): Promise<UpgradeRunResult> {
   const flaw = kind === 'good' ? null : SHOP_FLAWS[seed % SHOP_FLAWS.length]!
-  const site = await UpgradeSite.open(options.nodes, seed, options.say ?? (() => {}))
+  const site = await UpgradeSite.open(features, options.nodes, seed, options.say ?? (() => {}))
   const [version, faultsMs] = flaw === null ? [NEW, DEATHS_MS + DEAD_MS] : [OLD, FAULTS_MS]
   const passing = flaw === null ? deathsOfCentres(seed) : faultsFor(site, seed)
   const faults = [...passing, ...lastingFaults(site, seed, faultsMs)]

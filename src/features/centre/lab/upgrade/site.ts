@@ -17,6 +17,7 @@ import { World } from '../../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../../lab/topology/addressing.ts'
 import { nodeOf, type Topology } from '../../../../lab/topology/topology.ts'
 import type { NodeEvent } from '../../../../node/base/event-log.ts'
+import type { Features } from '../../../../node/features.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { sendCommand } from '../../service/client/command.ts'
 import type { CentreOverview } from '../../service/protocol/overview.ts'
@@ -39,7 +40,7 @@ const QUIET_CALL_MS = 4_000
 /** Longest wait for a condition, in ms. */
 const WAIT_MS = 600_000
 
-function siteLab(names: readonly string[], seed: number, key: SigningKey): Topology {
+function siteLab(features: Features, names: readonly string[], seed: number, key: SigningKey): Topology {
   const fileOf = (name: string): object => {
     if (MEMBERS.includes(name))
       return { services: { store: { directory: '/store', replicated: true, electionMs: 400 } } }
@@ -60,7 +61,7 @@ function siteLab(names: readonly string[], seed: number, key: SigningKey): Topol
     ]),
     links: [...hubs.map(hub => `${hub} -- ${DESK}`), ...names.map((name, at) => `${name} -- ${hubOf(at)}`)],
   }
-  return parseLab('upgrade.yaml', JSON.stringify(lab))
+  return parseLab(features, 'upgrade.yaml', JSON.stringify(lab))
 }
 
 interface InstalledSite {
@@ -90,20 +91,31 @@ export class UpgradeSite {
   private readonly say: (text: string) => void
   private isCalling = true
 
-  private constructor(count: number, seed: number, key: SigningKey, say: (text: string) => void) {
+  private constructor(
+    features: Features,
+    count: number,
+    seed: number,
+    key: SigningKey,
+    say: (text: string) => void,
+  ) {
     this.key = key
     const others = Array.from({ length: count - MEMBERS.length - CENTRES.length }, (_, at) => at + 1)
     this.names = [...MEMBERS, ...CENTRES, ...others.map(number => `n${String(number).padStart(3, '0')}`)]
-    this.topology = siteLab(this.names, seed, this.key)
+    this.topology = siteLab(features, this.names, seed, this.key)
     this.say = say
-    this.world = new World({ seed, onEvent: (name, event) => this.note(name, event) })
+    this.world = new World(features, { seed, onEvent: (name, event) => this.note(name, event) })
   }
 
   /** Resolves when all nodes serve the old version. @param count - number of nodes, with members and centres */
-  static async open(count: number, seed: number, say: (text: string) => void): Promise<UpgradeSite> {
+  static async open(
+    features: Features,
+    count: number,
+    seed: number,
+    say: (text: string) => void,
+  ): Promise<UpgradeSite> {
     if (installed?.count !== count)
-      installed = await new UpgradeSite(count, 0, newSigningKey(), () => {}).install()
-    const site = new UpgradeSite(count, seed, installed.key, say)
+      installed = await new UpgradeSite(features, count, 0, newSigningKey(), () => {}).install()
+    const site = new UpgradeSite(features, count, seed, installed.key, say)
     for (const [name, platter] of installed.disks) site.world.machine(name).disk.platter.restore(platter)
     await site.boot()
     await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
@@ -114,7 +126,7 @@ export class UpgradeSite {
 
   private async boot(): Promise<void> {
     const { world, topology, names, say } = this
-    this.simulation = await Simulation.start(topology, { world, say, isSilent: true })
+    this.simulation = await Simulation.start(world.features, topology, { world, say, isSilent: true })
     for (const [at, name] of names.entries())
       await this.keepCalling(name, (at * CALL_MS) / names.length, at < BUSY_NODES ? CALL_MS : QUIET_CALL_MS)
   }

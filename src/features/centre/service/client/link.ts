@@ -4,6 +4,7 @@ import { RpcClient } from '../../../../distributed/rpc/client/client.ts'
 import { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
 import { UsedStores } from '../../../../distributed/store/client/used-stores.ts'
+import type { Features } from '../../../../node/features.ts'
 import { withoutSecrets } from '../../../../node/services/option-effects.ts'
 import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -42,12 +43,14 @@ const withheld = (secret: string): string =>
  * @param stores - shared by the links of one node, so that all of them accept the same centres
  */
 export const openCentreLink = (
+  features: Features,
   host: SocketHost,
   addresses: readonly string[],
   stores: UsedStores = new UsedStores(),
-): CentreLink => new RemoteCentre(host, addresses.map(placeOf), stores)
+): CentreLink => new RemoteCentre(features, host, addresses.map(placeOf), stores)
 
 class RemoteCentre implements CentreLink {
+  private readonly features: Features
   private readonly host: SocketHost
   private readonly stores: UsedStores
   /** A centre that fails goes to the end. */
@@ -58,7 +61,8 @@ class RemoteCentre implements CentreLink {
   private sentOwn: NodeFile | null = null
   private isClosed = false
 
-  constructor(host: SocketHost, places: readonly Endpoint[], stores: UsedStores) {
+  constructor(features: Features, host: SocketHost, places: readonly Endpoint[], stores: UsedStores) {
+    this.features = features
     this.stores = stores
     this.host = host
     this.places = places
@@ -70,7 +74,7 @@ class RemoteCentre implements CentreLink {
       JSON.stringify({
         ...report,
         store: `${this.stores.current ?? ''}`,
-        own: own === this.sentOwn ? undefined : withoutSecrets(own, [], withheld),
+        own: own === this.sentOwn ? undefined : withoutSecrets(this.features, own, [], withheld),
       })
     const send = (): Promise<CentreReply> =>
       this.call(centreV1Procedures.follow, text, signal, HOLD_MS + GRACE_MS)

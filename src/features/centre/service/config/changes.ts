@@ -1,6 +1,7 @@
 /** Turns the requests of `putnext config` into changes. It is pure: `part.ts` checks the changes and stores them. */
 
 import * as v from 'valibot'
+import type { Features } from '../../../../node/features.ts'
 import { withoutSecrets } from '../../../../node/services/option-effects.ts'
 import { byName } from '../../../../node/services/options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -46,6 +47,7 @@ const [LINES_MAX, VALUE_TEXT_MAX] = [1_000, 2_000]
 
 /** All that requests read. */
 export interface ConfigView {
+  readonly features: Features
   readonly ledger: ConfigLedger
   readonly resolver: ConfigResolver
   readonly nodes: ReadonlyMap<string, KnownNode>
@@ -66,16 +68,16 @@ export const valueText = (value: unknown): string => {
 }
 
 /** @param depth - the number of words of the edit's path that precede a node's file: 3 in the document */
-export const shownEdit = ({ path, before, after }: TreeEdit, depth = 3): TreeEdit => ({
+export const shownEdit = (features: Features, { path, before, after }: TreeEdit, depth = 3): TreeEdit => ({
   path,
-  before: withoutSecrets(before, path.slice(depth)),
-  after: withoutSecrets(after, path.slice(depth)),
+  before: withoutSecrets(features, before, path.slice(depth)),
+  after: withoutSecrets(features, after, path.slice(depth)),
 })
 
 /** Describes edits of the document, one in each line. */
-export function editLines(edits: readonly TreeEdit[]): string[] {
+export function editLines(features: Features, edits: readonly TreeEdit[]): string[] {
   const lines = edits.slice(0, LINES_MAX).map(edit => {
-    const { path, before, after } = shownEdit(edit)
+    const { path, before, after } = shownEdit(features, edit)
     const [section, name, ...rest] = path
     const key = keyText(rest[0] === 'values' ? rest.slice(1) : rest)
     const place =

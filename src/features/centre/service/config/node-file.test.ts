@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../../entry/features.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import { nodeFileOf, packagesIn, withPackages } from './node-file.ts'
 
-const fileOf = (own: NodeFile, values: NodeFile, local: string[] = []) => nodeFileOf(own, { values, local })
+const fileOf = (own: NodeFile, values: NodeFile, local: string[] = []) =>
+  nodeFileOf(FEATURES, own, { values, local })
 
 describe('nodeFileOf', () => {
   it("adds options to a node's program, which may be a package", () => {

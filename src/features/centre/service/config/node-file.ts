@@ -2,6 +2,8 @@
  * Puts a node's file together from its own file and the centre's values. The centre and the node both use this. Links
  * and own services that the centre adds are started in order of name.
  */
+
+import type { Features } from '../../../../node/features.ts'
 import { optionsWith } from '../../../../node/services/option-effects.ts'
 import type { Assignment, NodeFile } from '../protocol/messages.ts'
 import { entryOf, isTree, parseKey, type TreePath, type ValueTree, valueAt, withValue } from './tree.ts'
@@ -27,12 +29,14 @@ function keysOf(value: unknown, [word, ...rest]: TreePath): TreePath[] {
 }
 
 /** Returns the keys that the centre's values cannot set for the node with this own file. */
-export function ownKeysOf(own: NodeFile, values: NodeFile): readonly TreePath[] {
+export function ownKeysOf(features: Features, own: NodeFile, values: NodeFile): readonly TreePath[] {
   if (!runsOnlySigned(own)) return OWN_KEYS
   const lower = longForm(own)
   const file = overridden(lower, longForm(values))
-  const takesWork = optionsWith('takesWork').some(option => valueAt(lower, option))
-  const options = takesWork ? optionsWith(...UNSIGNED_ACCESS, 'choosesWork') : optionsWith(...UNSIGNED_ACCESS)
+  const takesWork = optionsWith(features, 'takesWork').some(option => valueAt(lower, option))
+  const options = takesWork
+    ? optionsWith(features, ...UNSIGNED_ACCESS, 'choosesWork')
+    : optionsWith(features, ...UNSIGNED_ACCESS)
   const found = options.flatMap(option => [...keysOf(file, option), ...keysOf(lower, option)])
   const keys = found.flatMap(path => {
     const entry = path.slice(0, -1)
@@ -118,14 +122,18 @@ function linkList(links: ValueTree, own: unknown): unknown[] {
  * Returns the file with which a node runs. The centre's values override the node's own, except for {@link ownKeysOf} and
  * for the keys in `local` that the own file has. The result is not validated, and still has its `package:NAME`s.
  */
-export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'values' | 'local'>): NodeFile {
+export function nodeFileOf(
+  features: Features,
+  own: NodeFile,
+  { values, local }: Pick<Assignment, 'values' | 'local'>,
+): NodeFile {
   const [lower, upper] = [longForm(own), longForm(values)]
   let file = overridden(lower, upper)
   for (const path of local.map(parseKey)) {
     const value = valueAt(lower, path)
     if (value !== undefined) file = withValue(file, path, merged(valueAt(file, path), value))
   }
-  for (const path of ownKeysOf(own, values)) file = withValue(file, path, valueAt(lower, path))
+  for (const path of ownKeysOf(features, own, values)) file = withValue(file, path, valueAt(lower, path))
   const entries = Object.entries((file ?? {}) as ValueTree).flatMap(([key, value]) => {
     if (!Object.hasOwn(upper, key)) return [[key, own[key]]]
     if (key === 'links' && isTree(value)) return [[key, linkList(value, own[key])]]

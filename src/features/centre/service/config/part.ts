@@ -86,6 +86,7 @@ class CentreConfiguration implements ConfigPart {
     this.context = context
     this.approvals = approvals
     this.checks = {
+      features: context.features,
       hasPackage,
       restartKeysOf: (before, after) => context.restartKeysOf(before, after),
       restartedServicesOf: (before, after) => context.restartedServicesOf?.(before, after) ?? [],
@@ -178,7 +179,12 @@ class CentreConfiguration implements ConfigPart {
   }
 
   private adopt(ledger: ConfigLedger): void {
-    this.view = { ledger, resolver: this.resolverOf(ledger.config), nodes: this.context.nodes }
+    this.view = {
+      features: this.context.features,
+      ledger,
+      resolver: this.resolverOf(ledger.config),
+      nodes: this.context.nodes,
+    }
   }
 
   /** Runs changes one after the other, so that each is checked against the result of the one before. */
@@ -214,7 +220,7 @@ class CentreConfiguration implements ConfigPart {
       number: null,
       proposal: null,
       needsApproval: needsApproval(reached, nodes.size),
-      lines: editLines(edits),
+      lines: editLines(this.context.features, edits),
       effects,
       restarted: restart,
       absent: [],

@@ -62,7 +62,7 @@ function fileOf(view: ConfigView, text: string): NodeFile {
   requireMatch(view, target)
   if (target[0] === 'groups') return view.resolver.layerOf(target).values ?? {}
   const node = nodeNamed(view, text)
-  return nodeFileOf(node.own, view.resolver.valuesOf(node))
+  return nodeFileOf(view.features, node.own, view.resolver.valuesOf(node))
 }
 
 const headOf = ({ number, atMs, asker, approval }: PastChange) => ({
@@ -81,22 +81,22 @@ function why(view: ConfigView, text: string, key: string | undefined) {
   const { resolver } = view
   const node = nodeNamed(view, text)
   const assigned = resolver.valuesOf(node)
-  const [own, file] = [longForm(node.own), longForm(nodeFileOf(node.own, assigned))]
+  const [own, file] = [longForm(node.own), longForm(nodeFileOf(view.features, node.own, assigned))]
   const asked = key === undefined ? [] : parseKey(key)
   const targets = resolver.targetsOf(node).reverse()
-  const ownKeys = ownKeysOf(node.own, assigned.values)
+  const ownKeys = ownKeysOf(view.features, node.own, assigned.values)
   const changes = changesOf(view)
   const lastChange = (path: TreePath) =>
     changes.find(({ edits }) => edits.some(edit => startsWith(path, edit.path)))
   const explain = (path: TreePath) => {
     const sources = targets.flatMap(target => {
-      const value = withoutSecrets(valueFor(resolver.layerOf(target).values, path), path)
+      const value = withoutSecrets(view.features, valueFor(resolver.layerOf(target).values, path), path)
       const change = value === undefined ? undefined : lastChange([...target, 'values', ...path])
       return value === undefined
         ? []
         : { source: targetText(target), value, change: change ? headOf(change) : null }
     })
-    const ownValue = withoutSecrets(valueFor(own, path), path)
+    const ownValue = withoutSecrets(view.features, valueFor(own, path), path)
     const ownSource = ownValue === undefined ? [] : [{ source: OWN_FILE, value: ownValue, change: null }]
     const localBy = targets.find(target =>
       resolver.layerOf(target).local?.some(one => startsWith(path, parseKey(one))),
@@ -104,7 +104,7 @@ function why(view: ConfigView, text: string, key: string | undefined) {
     const isOwnOnly = ownKeys.some(one => startsWith(path, one))
     return {
       key: keyText(path),
-      value: withoutSecrets(valueAt(file, path), path),
+      value: withoutSecrets(view.features, valueAt(file, path), path),
       /** The strongest first. */
       sources: isOwnOnly
         ? ownSource
@@ -140,7 +140,7 @@ export function ignoredLabels(
 
 export const QUERIES = {
   get: withRequest({ target: v.string(), key: optionalText }, ({ target, key }, view) => {
-    const file = withoutSecrets(fileOf(view, target))
+    const file = withoutSecrets(view.features, fileOf(view, target))
     const value = key === undefined ? file : valueAt(longForm(file), parseKey(key))
     if (value !== undefined) return { value }
     throw new StackError('ERR_NOT_FOUND', `${target} has no value for ${key}`, {
@@ -158,7 +158,7 @@ export const QUERIES = {
         : fileEdits(file, fileOf(view, other))
     return {
       edits: edits
-        .map(one => shownEdit(one, 0))
+        .map(one => shownEdit(view.features, one, 0))
         .map(({ path, ...values }) => ({ key: keyText(path), ...values })),
     }
   }),
@@ -169,7 +169,7 @@ export const QUERIES = {
     else if (view.ledger.history.length > 0) changeNumbered(view.ledger, 1)
     const later = changesOf(view).filter(({ number }) => number > change)
     const old = later.reduce((all, { edits }) => edited(all, reversed(edits)), config)
-    return { lines: editLines(documentEdits(old, config)) }
+    return { lines: editLines(view.features, documentEdits(old, config)) }
   }),
 
   history: withRequest(
@@ -190,7 +190,7 @@ export const QUERIES = {
         requireMatch(view, parseTarget(target))
       }
       const changes = found.slice(0, limit).map(one => {
-        const lines = editLines(one.edits)
+        const lines = editLines(view.features, one.edits)
         return {
           ...headOf(one),
           summary: one.summary,
@@ -202,7 +202,9 @@ export const QUERIES = {
               : [...lines.slice(0, 9), `and ${one.edits.length - 9} more`],
           /** The stored change with its signatures. */
           record:
-            change === undefined ? undefined : { ...one, edits: one.edits.map(edit => shownEdit(edit)) },
+            change === undefined
+              ? undefined
+              : { ...one, edits: one.edits.map(edit => shownEdit(view.features, edit)) },
         }
       })
       return { changes }

@@ -1,4 +1,6 @@
 /** Finds the nodes that a change reaches, and refuses a change that would give any node a file with mistakes. */
+
+import type { Features } from '../../../../node/features.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import type { KnownNode } from '../server/parts.ts'
@@ -17,6 +19,7 @@ const CHECKS_PER_TURN = 100
 const [MISTAKES_MAX, REFUSING_MAX] = [10, 4]
 
 export interface ChangeChecks {
+  readonly features: Features
   mistakesOf(file: NodeFile): readonly string[]
   hasPackage(name: string): boolean
   /** Returns the differing keys that a running node cannot apply, as `arena.size` or `links`. */
@@ -78,7 +81,7 @@ function mistakesAlone(values: NodeFile, checks: ChangeChecks): string[] {
     isTree(link) ? { name, driver: driverFor(link) } : [],
   )
   const own = { version: 1, links, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
-  const file = nodeFileOf(own, { values, local: [] })
+  const file = nodeFileOf(checks.features, own, { values, local: [] })
   // Most values are complete, and a file without mistakes is checked much faster.
   const isComplete = checks.mistakesOf({ ...file, name: 'sample' }).length === 0
   const mistakes = isComplete
@@ -158,7 +161,7 @@ export const fileEdits = (a: NodeFile, b: NodeFile) =>
   )
 
 function mistakesWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
-  const file = nodeFileOf(own, values)
+  const file = nodeFileOf(checks.features, own, values)
   return [...checks.mistakesOf(file), ...lackingPackages(file, checks)]
 }
 
@@ -184,7 +187,10 @@ export async function reachOf(
     if (change.keys.length === 0) continue
     const ownText = JSON.stringify([runsOnlySigned(node.own), change.keys.map(key => node.own[key])])
     const effect = cached(change.effects, ownText, () => {
-      const files = [nodeFileOf(node.own, before), nodeFileOf(node.own, after)] as const
+      const files = [
+        nodeFileOf(checks.features, node.own, before),
+        nodeFileOf(checks.features, node.own, after),
+      ] as const
       const paths = fileEdits(...files).map(({ path }) => path)
       if (paths.length === 0) return null
       const [had, has] = [packagesIn(files[0]), packagesIn(files[1])]

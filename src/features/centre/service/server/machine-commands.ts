@@ -85,7 +85,7 @@ export class NodeMachines {
 
   private consoleOf(name: string): ConsoleAddress {
     const node = knownNode(this.centre.nodes, name)
-    const { services = {} } = nodeFileOf(node.own, this.config().valuesOf(node))
+    const { services = {} } = nodeFileOf(this.context.features, node.own, this.config().valuesOf(node))
     const given = Array.isArray(services) ? services.includes('console') : Object(services).console
     const parsed = v.safeParse(consoleOptions, given)
     if (!parsed.success || parsed.output === null)

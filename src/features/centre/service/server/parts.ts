@@ -6,6 +6,7 @@
 
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { SigningKey } from '../../../../distributed/trust/signatures/minisign.ts'
+import type { Features } from '../../../../node/features.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { AuditAsker } from '../../../../stack/transport/audit.ts'
 import type { Assignment, Labels, NodeFile, Release, Report } from '../protocol/messages.ts'
@@ -27,6 +28,7 @@ export interface KnownNode {
 
 /** The services of the server for the other parts. */
 export interface CentreContext {
+  readonly features: Features
   readonly host: SocketHost
   /** The sockets for calls of the centre: the kernel's, if it listens there. */
   outside(): Promise<SocketHost>

@@ -64,6 +64,7 @@ export class CentreTerm {
     signal.throwIfAborted()
     const machines = new NodeMachines(context, { nodes: table.nodes, signal }, () => this.parts.config)
     const parts = await openParts({
+      features: context.features,
       host: context.host,
       store,
       signal,

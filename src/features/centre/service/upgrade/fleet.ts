@@ -143,7 +143,7 @@ export class UpgradeFleet {
     if (!this.facts.has(values)) this.facts.set(values, new Map())
     if (!this.shapes.has(own)) this.shapes.set(own, shapeOf(own))
     return cached(this.facts.get(values)!, this.shapes.get(own)!, () => {
-      const file = nodeFileOf(own, values)
+      const file = nodeFileOf(this.context.features, own, values)
       const packages = [...new Set([...packagesIn(file), PUTNEXT])].sort()
       return { packages, services: servicesIn(file), memberPort: memberPortIn(file) }
     })

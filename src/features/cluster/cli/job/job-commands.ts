@@ -1,11 +1,5 @@
 /** Declarations of the commands for programs that a cluster runs; see {@link CommandSpec}. */
-import {
-  type ArgumentSpec,
-  type CommandSpec,
-  light,
-  NODE,
-  portOption,
-} from '../../../../tools/cli/command.ts'
+import { type ArgumentSpec, type CommandSpec, NODE, portOption } from '../../../../tools/cli/command.ts'
 
 const port = portOption("port of the node's job service", '7383')
 const ID: ArgumentSpec = { name: 'JOB', summary: 'number of the job, or the ID of a MapReduce job' }
@@ -204,4 +198,4 @@ const wait: CommandSpec = {
   load: async () => (await import('./job.ts')).jobWait,
 }
 
-export const JOB_COMMANDS = light([submit, list, show, logs, cancel, wait])
+export const JOB_COMMANDS: readonly CommandSpec[] = [submit, list, show, logs, cancel, wait]

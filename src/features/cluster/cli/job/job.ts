@@ -48,10 +48,7 @@ function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
 /** Matches the id of a MapReduce job. */
 const MAPREDUCE_ID = /^[\da-f]{12}$/
 
-async function mapreduceJobs({ host }: Invocation) {
-  await host.loadPlugins?.()
-  return import('../mapreduce/mapreduce-jobs.ts')
-}
+const mapreduceJobs = () => import('../mapreduce/mapreduce-jobs.ts')
 
 function numberOf(text: string): number {
   if (/^[1-9]\d{0,10}$/.test(text)) return Number(text)
@@ -216,7 +213,7 @@ function reportEnd({ out }: Invocation, known: JobReport): number {
 
 export const jobWait: CommandRun = async invocation => {
   const job = invocation.args.required('JOB')
-  if (MAPREDUCE_ID.test(job)) return (await mapreduceJobs(invocation)).waitFor(invocation, job)
+  if (MAPREDUCE_ID.test(job)) return (await mapreduceJobs()).waitFor(invocation, job)
   const id = numberOf(job)
   const ended = jobsOf(invocation).wait(id, invocation.signal)
   return reportEnd(invocation, await watchingNode(invocation, id, ended))
@@ -246,7 +243,7 @@ export const jobList: CommandRun = async invocation => {
   const { out } = invocation
   const [own, others] = await Promise.allSettled([
     jobsOf(invocation).overview(),
-    mapreduceJobs(invocation).then(({ listed }) => listed(invocation)),
+    mapreduceJobs().then(({ listed }) => listed(invocation)),
   ])
   const jobs = own.status === 'fulfilled' ? own.value.jobs : []
   if (own.status === 'fulfilled') warnOfNodes(invocation, own.value)
@@ -271,7 +268,7 @@ export const jobList: CommandRun = async invocation => {
 
 export const jobShow: CommandRun = async invocation => {
   const asked = invocation.args.required('JOB')
-  if (MAPREDUCE_ID.test(asked)) return (await mapreduceJobs(invocation)).show(invocation, asked)
+  if (MAPREDUCE_ID.test(asked)) return (await mapreduceJobs()).show(invocation, asked)
   const known = await jobsOf(invocation).show(numberOf(asked))
   warnOfNodes(invocation, known)
   invocation.out.report(documentOf(known), jobText(known, invocation.out.columns))
@@ -329,7 +326,7 @@ export const jobCancel: CommandRun = async invocation => {
       const id = MAPREDUCE_ID.test(job) ? job : Number(job)
       const end =
         typeof id === 'string'
-          ? await (await mapreduceJobs(invocation)).cancel(invocation, id)
+          ? await (await mapreduceJobs()).cancel(invocation, id)
           : endOf(await jobs.cancel(id))
       if (end === null) cancelled.push(id)
       else {

@@ -165,7 +165,6 @@ const task: CommandSpec = {
     { name: 'TASK', summary: 'number of the task', optional: true },
   ],
   examples: [{ command: 'mapreduce-task /shared/job map 3', text: 'Run the fourth map task' }],
-  isLight: true,
   load: async () => (await import('./mapreduce-task.ts')).mapreduceTask,
 }
 
@@ -200,7 +199,6 @@ const filter: CommandSpec = {
     },
   ],
   streams: true,
-  isLight: true,
   load: async () => (await import('./mapreduce-filter.ts')).mapreduceFilter,
 }
 

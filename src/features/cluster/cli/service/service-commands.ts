@@ -1,5 +1,5 @@
 /** Declarations of the commands for services that move between nodes; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE, portOption } from '../../../../tools/cli/command.ts'
+import { type CommandSpec, NODE, portOption } from '../../../../tools/cli/command.ts'
 
 const options = { port: portOption('port on which the store listens', '7379') }
 
@@ -36,4 +36,4 @@ const move: CommandSpec = {
   load: async () => (await import('./service.ts')).serviceMove,
 }
 
-export const SERVICE_COMMANDS = light([list, move])
+export const SERVICE_COMMANDS: readonly CommandSpec[] = [list, move]

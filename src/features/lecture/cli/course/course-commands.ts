@@ -24,7 +24,6 @@ const list: CommandSpec = {
     'means that you edited your solution after it passed.',
   options: { folder: FOLDER },
   examples: [{ command: 'course list', text: 'List all parts of the course' }],
-  isLight: true,
   load: async () => (await import('./course-list.ts')).courseList,
 }
 
@@ -89,7 +88,6 @@ const check: CommandSpec = {
     { command: 'course check streams', text: 'Check your solution for the part named streams' },
     { command: 'course check', text: 'Check every exercise that you have begun' },
   ],
-  isLight: true,
   load: async () => (await import('./course-check.ts')).courseCheck,
 }
 

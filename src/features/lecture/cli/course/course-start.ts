@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path'
 import type { Topology } from '../../../../lab/topology/topology.ts'
+import type { Features } from '../../../../node/features.ts'
 import { packagePath } from '../../../../stack/host/package-path.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
@@ -29,29 +30,31 @@ export const courseStart: CommandRun = async invocation => {
   if (args.flag('no-view')) return undefined
   const { showFeed } = await import('../../../../tools/cli/view/show-feed.ts')
   const { opening = {} } = material
-  return showFeed(invocation, own ?? (await feedOf(lab)), { opening, lesson })
+  const features = await invocation.host.features()
+  return showFeed(invocation, own ?? (await feedOf(features, lab)), { opening, lesson })
 }
 
 /** No lab has a folder or a control port, so a class can run the same one on one machine. */
-async function feedOf(path: string): Promise<Feed> {
-  const topology = (await import('../../../../lab/file/lab-file.ts')).readLab(path)
-  return (await import('../../../../tools/view/open-feed.ts')).startFeed(topology)
+async function feedOf(features: Features, path: string): Promise<Feed> {
+  const topology = (await import('../../../../lab/file/lab-file.ts')).readLab(features, path)
+  return (await import('../../../../tools/view/open-feed.ts')).startFeed(features, topology)
 }
 
 /** The lab with the student's file in place of the solution. */
-async function ownFeedOf({ args, out }: Invocation, part: PartName, file: string): Promise<Feed> {
+async function ownFeedOf({ host, args, out }: Invocation, part: PartName, file: string): Promise<Feed> {
   const { readLab } = await import('../../../../lab/file/lab-file.ts')
   const { LiveFeed } = await import('../../../../tools/view/live/live-feed.ts')
   const [solution, exercise] = [partFile(part, 'solution.mjs'), folderOf(args).exercisePath(part)]
   const quoted = (path: string): string => JSON.stringify(resolve(path))
-  const text = JSON.stringify(readLab(file))
+  const features = await host.features()
+  const text = JSON.stringify(readLab(features, file))
   if (!text.includes(quoted(solution)))
     throw new UsageError(
       `the lab of ${part} does not run the code of the exercise`,
       `leave out --mine, and test your file with: ${courseLine(args, `check ${part}`)}`,
     )
   const topology: Topology = JSON.parse(text.split(quoted(solution)).join(quoted(exercise)))
-  return new LiveFeed(topology, { file, read: () => topology, state: null, out })
+  return new LiveFeed(features, topology, { file, read: () => topology, state: null, out })
 }
 
 function handOut({ args, out }: Invocation, part: PartName): void {

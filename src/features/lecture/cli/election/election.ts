@@ -30,16 +30,20 @@ function withElection(file: string, topology: Topology): Topology {
   return { ...topology, events: [...events, begins] }
 }
 
-async function electInSimulation({ args, out }: Invocation, file: string): Promise<number> {
+async function electInSimulation({ host, args, out }: Invocation, file: string): Promise<number> {
   const seed = args.number('seed')
-  const lab = withElection(file, readLab(file, { mode: 'sim', ...(seed === undefined ? {} : { seed }) }))
+  const features = await host.features()
+  const lab = withElection(
+    file,
+    readLab(features, file, { mode: 'sim', ...(seed === undefined ? {} : { seed }) }),
+  )
   // An election that never ends is an answer, although the verdict lists it as a workload that was cut short.
   const rules = { measures: 'nothing', expect: lab.expect } as const
   const {
     elections: steps,
     seconds,
     verdict,
-  } = await simulateLab<ElectionReports>(lab, { say: text => out.line(text), rules })
+  } = await simulateLab<ElectionReports>(features, lab, { say: text => out.line(text), rules })
   const numbers = [...new Set(steps.map(step => step.election))].filter(number => number > 0)
   const elections = numbers.map(number => {
     const own = steps.filter(step => step.election === number)

@@ -9,7 +9,7 @@ import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../stack/base/errors.ts'
 import { chooseAddress } from '../../../../tools/cli/remote/dial.ts'
 import { calledName } from '../../../../tools/cli/remote/host-port.ts'
-import { loadRpcDescriber } from '../../../audit/ticket-signer.ts'
+import { loadRpcDescriber } from '../../../audit/rpc-describer.ts'
 
 /** The node's own address, as seen from its stack. */
 const HERE = '127.0.0.1'

@@ -1,5 +1,5 @@
 /** Declarations of the commands for journals on disk; see {@link CommandSpec}. */
-import { type ArgumentSpec, type CommandSpec, light } from '../../../../tools/cli/command.ts'
+import type { ArgumentSpec, CommandSpec } from '../../../../tools/cli/command.ts'
 
 const FOLDER: ArgumentSpec = {
   name: 'FOLDER',
@@ -46,4 +46,4 @@ const inspect: CommandSpec = {
   load: async () => (await import('./journal.ts')).journalInspect,
 }
 
-export const JOURNAL_COMMANDS = light([verify, inspect])
+export const JOURNAL_COMMANDS: readonly CommandSpec[] = [verify, inspect]

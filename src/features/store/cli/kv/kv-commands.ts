@@ -1,6 +1,6 @@
 /** Declarations of the commands for a node's store; see {@link CommandSpec}. */
 
-import { type ArgumentSpec, type CommandSpec, light, portOption } from '../../../../tools/cli/command.ts'
+import { type ArgumentSpec, type CommandSpec, portOption } from '../../../../tools/cli/command.ts'
 import { STORE, STORE_OPTIONS } from '../../../shared/cli/remote/store-arguments.ts'
 import { LEASE_RUN } from '../lease/lease-commands.ts'
 
@@ -302,7 +302,7 @@ const init: CommandSpec = {
   load: async () => (await import('./kv-init.ts')).kvInit,
 }
 
-export const KV_COMMANDS = light([
+export const KV_COMMANDS: readonly CommandSpec[] = [
   ...[get, put, remove, del, list, watch, txn, lock],
   ...[save, load, id, init],
-])
+]

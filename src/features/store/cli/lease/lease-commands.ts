@@ -1,6 +1,6 @@
 /** Declarations of the commands for leases in a node's store; see {@link CommandSpec}. */
 
-import { type CommandSpec, light } from '../../../../tools/cli/command.ts'
+import type { CommandSpec } from '../../../../tools/cli/command.ts'
 import { STORE, STORE_OPTIONS } from '../../../shared/cli/remote/store-arguments.ts'
 
 const options = STORE_OPTIONS
@@ -91,4 +91,4 @@ export const LEASE_RUN: CommandSpec = {
   load: async () => (await import('./lease-run.ts')).leaseRun,
 }
 
-export const LEASE_COMMANDS = light([list, revoke, LEASE_RUN])
+export const LEASE_COMMANDS: readonly CommandSpec[] = [list, revoke, LEASE_RUN]

@@ -2,7 +2,8 @@
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { FollowedFeed } from '../../../../../test/support/followed-feed.ts'
-import { parseLab, readLab } from '../../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../../entry/features.ts'
+import { parseLab, readLab } from '../../../../entry/lab.ts'
 import type { Topology } from '../../../../lab/topology/topology.ts'
 import { Timeline } from '../../../../tools/timeline/timeline.ts'
 import { fastSimFeed } from '../../../../tools/view/sim-feed.ts'
@@ -23,7 +24,7 @@ it('a simulation reports a number that came twice before the end, and sums up at
   )
   const text = `version: 1\nname: x\ndefaults: {node: {services: {store: {directory: d}}}}\nnodes: {a: , b: }
 links: [a -- b]\nevents: [at 0s: cut a--b, ${counters.join(', ')}]`
-  const feed = new FollowedFeed(fastSimFeed(parseLab('f', text, { mode: 'sim' }), 2))
+  const feed = new FollowedFeed(fastSimFeed(FEATURES, parseLab('f', text, { mode: 'sim' }), 2))
   await feed.ended
   expect(feed.all('finding').map(({ us, text, isProblem }) => [us < 2e6, isProblem, text])).toEqual([
     [true, true, 'a, b counted in a, b: 2 numbers, 1 of them twice: 1'],
@@ -33,7 +34,7 @@ links: [a -- b]\nevents: [at 0s: cut a--b, ${counters.join(', ')}]`
 
 describe('the story of a simulation', () => {
   const textsOf = async (topology: Topology, seconds: number): Promise<string[]> => {
-    const feed = new FollowedFeed(fastSimFeed(topology, seconds))
+    const feed = new FollowedFeed(fastSimFeed(FEATURES, topology, seconds))
     await feed.ended
     return [...feed.all('mark'), ...feed.all('finding')].map(({ text }) => text)
   }
@@ -56,7 +57,7 @@ describe('the story of a simulation', () => {
 
 it('pings and calls end when they are stopped, and the map knows which pings run', async () => {
   const events = '[at 0s: ping a b, at 0s: ping a c, at 0s: call a b for=500ms, at 1500ms: stop-ping a b]'
-  const feed = fastSimFeed(chain('sim', events), 3.5)
+  const feed = fastSimFeed(FEATURES, chain('sim', events), 3.5)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)
   const sums = timeline.latestFindings().flatMap(({ text }) => text.match(/.*: \d+ of/) ?? [])
@@ -66,10 +67,10 @@ it('pings and calls end when they are stopped, and the map knows which pings run
 
 it('a replay is the same run, and opens at the operation that cannot be explained', async () => {
   const topology = example('stores')
-  const first = await runCampaign(topology, 1, { seconds: 0.3 })
+  const first = await runCampaign(FEATURES, topology, 1, { seconds: 0.3 })
   const wrong = first.history.findLast(({ type, f }) => type === 'ok' && f === 'read')!
   const history = first.history.map(event => (event === wrong ? { ...event, value: 'never written' } : event))
-  const { timeline, opening, trace } = await replayWatched(topology, { ...first, history }, 0.3)
+  const { timeline, opening, trace } = await replayWatched(FEATURES, topology, { ...first, history }, 0.3)
   expect(trace).toBe(first.trace)
   expect(opening.filter).toEqual({ key: wrong.key })
   const [operation, finding] = [1, 0].map(back => timeline.why(opening.selected! - back)!.event)

@@ -3,6 +3,7 @@
 import { LabWatch } from '../../../../lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../../../lab/inspect/outline.ts'
 import type { Topology } from '../../../../lab/topology/topology.ts'
+import type { Features } from '../../../../node/features.ts'
 import type { FindingEntry } from '../../../../node/watch/entries.ts'
 import type { Opening } from '../../../../tools/timeline/answers.ts'
 import { Timeline } from '../../../../tools/timeline/timeline.ts'
@@ -23,6 +24,7 @@ export interface ReplayedRun {
  * @param seconds - of virtual time with faults
  */
 export async function replayWatched(
+  features: Features,
   topology: Topology,
   first: CampaignResult,
   seconds: number,
@@ -49,7 +51,7 @@ export async function replayWatched(
       watch.find({ text, isProblem: true, ...(key !== undefined && { key }) })
     }
   }
-  const { trace } = await runCampaign(topology, first.seed, {
+  const { trace } = await runCampaign(features, topology, first.seed, {
     seconds,
     faults: first.faults,
     watch,

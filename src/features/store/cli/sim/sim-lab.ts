@@ -7,6 +7,7 @@ import { readLab } from '../../../../lab/file/lab-file.ts'
 import type { SeedList } from '../../../../lab/sim/seeds.ts'
 import { shrink } from '../../../../lab/sim/shrink.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
+import type { Features } from '../../../../node/features.ts'
 import { unlessAborted } from '../../../../stack/base/abort.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import { forShell } from '../../../../stack/base/text/shell.ts'
@@ -32,13 +33,14 @@ interface Campaign {
 }
 
 function campaignOf(
+  features: Features,
   { args, out }: Invocation,
   file: string,
   seconds = SECONDS,
   before: readonly string[] = [],
 ): Campaign {
   const settings = args.strings('set').length > 0 ? args.strings('set') : before
-  const topology = readLab(file, {
+  const topology = readLab(features, file, {
     mode: 'sim',
     variables: variablesOf(settings),
     warn: text => out.warn(text),
@@ -77,7 +79,8 @@ const command = (name: string, { file, seconds, settings }: Campaign, seed: numb
 
 export async function runLab(invocation: Invocation, file: string, seeds: SeedList): Promise<number> {
   const { args, out, signal, host } = invocation
-  const campaign = campaignOf(invocation, file)
+  const features = await invocation.host.features()
+  const campaign = campaignOf(features, invocation, file)
   const { topology, seconds } = campaign
   const path = args.string('history')
   if (path !== undefined) checkWritable(path)
@@ -88,7 +91,7 @@ export async function runLab(invocation: Invocation, file: string, seeds: SeedLi
   for (const seed of seeds) {
     if (signal.aborted) break
     progress.show(runs, failed)
-    const result = await runCampaign(topology, seed, { seconds })
+    const result = await runCampaign(features, topology, seed, { seconds })
     runs++
     const hasFailed = result.problems.length > 0
     // Keep the first failing result, or else the last result.
@@ -140,9 +143,10 @@ async function showReplay(
   const { args, out, signal } = invocation
   const { replayWatched } = await import('./replay-timeline.ts')
   const { showPage } = await import('../../../../tools/cli/view/show-feed.ts')
+  const features = await invocation.host.features()
   const { timeline, opening, trace } = await out.waitFor(
     'running it again for the web UI',
-    unlessAborted(replayWatched(topology, result, seconds), signal),
+    unlessAborted(replayWatched(features, topology, result, seconds), signal),
   )
   if (trace !== result.trace)
     out.note(`the run in the web UI has the trace ${trace}: with "trust", each run has keys of its own`)
@@ -160,7 +164,8 @@ export const simReplay: CommandRun = async invocation => {
   const given = args.optional('LAB')
   const last = given === undefined ? lastFailure(host) : { file: given, seconds: SECONDS, settings: [] }
   if (given === undefined) out.note(`the last "sim run" that failed had ${last.file}`)
-  const campaign = campaignOf(invocation, last.file, last.seconds, last.settings)
+  const features = await invocation.host.features()
+  const campaign = campaignOf(features, invocation, last.file, last.seconds, last.settings)
   const faults = faultsOf(campaign, seed, args.string('faults'))
   const { topology, seconds } = campaign
   const path = args.string('history')
@@ -169,7 +174,7 @@ export const simReplay: CommandRun = async invocation => {
   const result = await out.waitFor(
     `running seed ${seed}`,
     // A run cannot be stopped, but it has nothing outside this process. So Ctrl-C need not wait for it.
-    unlessAborted(runCampaign(topology, seed, { seconds, faults, say }), invocation.signal),
+    unlessAborted(runCampaign(features, topology, seed, { seconds, faults, say }), invocation.signal),
   )
   if (path !== undefined) replaceFile(path, formatHistory(result.history))
   printResult(out, result)
@@ -181,7 +186,8 @@ export const simReplay: CommandRun = async invocation => {
 
 export const simShrink: CommandRun = async invocation => {
   const { args, out, signal } = invocation
-  const campaign = campaignOf(invocation, args.required('LAB'))
+  const features = await invocation.host.features()
+  const campaign = campaignOf(features, invocation, args.required('LAB'))
   const seed = seedOf(args.required('SEED'))
   const { topology, seconds } = campaign
   const all = faultsOfRun(topology, seed, seconds * 1_000)
@@ -189,7 +195,7 @@ export const simShrink: CommandRun = async invocation => {
   const isBad = async (faults: readonly LabEvent[]): Promise<boolean> => {
     out.progress(`seed ${seed}: trying ${faults.length} of ${counted(all.length, 'fault')}`)
     await setImmediate()
-    const result = await runCampaign(topology, seed, { seconds, faults })
+    const result = await runCampaign(features, topology, seed, { seconds, faults })
     if (result.problems.length > 0) problems = result.problems
     return result.problems.length > 0
   }

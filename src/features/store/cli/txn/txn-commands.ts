@@ -1,6 +1,6 @@
 /** Declarations of the commands for transactions across stores; see {@link CommandSpec}. */
 
-import { type CommandSpec, light } from '../../../../tools/cli/command.ts'
+import type { CommandSpec } from '../../../../tools/cli/command.ts'
 import { STORE, STORE_OPTIONS } from '../../../shared/cli/remote/store-arguments.ts'
 
 const options = STORE_OPTIONS
@@ -69,4 +69,4 @@ const locate: CommandSpec = {
   load: async () => (await import('./txn.ts')).txnLocate,
 }
 
-export const TXN_COMMANDS = light([list, locate, resolve])
+export const TXN_COMMANDS: readonly CommandSpec[] = [list, locate, resolve]

@@ -1,8 +1,9 @@
 // @module-tag long
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
+import { FEATURES } from '../../../../entry/features.ts'
+import { parseLab, readLab } from '../../../../entry/lab.ts'
 import { eventText, readEvent } from '../../../../lab/file/events/events.ts'
-import { parseLab, readLab } from '../../../../lab/file/lab-file.ts'
 import { drawFaults } from './faults.ts'
 import { drawLastingFaults } from './lasting-faults.ts'
 import { runCampaign } from './run.ts'
@@ -16,14 +17,14 @@ describe('sim/campaign', () => {
     const faults = drawFaults(STORES, 7, 3_000)
     for (const fault of faults) {
       const [when = '', what = ''] = eventText(fault).split(/: (.*)/)
-      expect(readEvent(when, what, STORES)).toEqual(fault)
+      expect(readEvent(FEATURES, when, what, STORES)).toEqual(fault)
       expect(fault.atMs + fault.forMs!).toBeLessThanOrEqual(3_000)
     }
-    const result = await runCampaign(STORES, 1, { seconds: 1 })
+    const result = await runCampaign(FEATURES, STORES, 1, { seconds: 1 })
     expect(result.problems).toEqual([])
     expect(result.history.length).toBeGreaterThan(20)
-    expect(await runCampaign(STORES, 1, { seconds: 1 })).toEqual(result)
-    expect((await runCampaign(STORES, 1, { seconds: 1, faults: [] })).trace).not.toBe(result.trace)
+    expect(await runCampaign(FEATURES, STORES, 1, { seconds: 1 })).toEqual(result)
+    expect((await runCampaign(FEATURES, STORES, 1, { seconds: 1, faults: [] })).trace).not.toBe(result.trace)
   })
 
   describe('faults that last', () => {
@@ -52,7 +53,7 @@ describe('sim/campaign', () => {
       expect([...new Set(cut)].sort()).toEqual(cuts)
       for (const fault of faults) {
         const [when = '', what = ''] = eventText(fault).split(/: (.*)/)
-        expect(readEvent(when, what, lab)).toEqual(fault)
+        expect(readEvent(FEATURES, when, what, lab)).toEqual(fault)
       }
     })
 
@@ -77,7 +78,7 @@ links: [{ endpoints: [a, b], impair: { delay: 100ms, rate: 200kbit, limit: 10s }
 events: [at 0s: iperf a b udp=yes rate=2mbit for=2s]`
     const lines: string[] = []
     const say = (line: string): void => void lines.push(line)
-    const { seconds } = await runCampaign(parseLab('f', text, { mode: 'sim' }), 1, {
+    const { seconds } = await runCampaign(FEATURES, parseLab('f', text, { mode: 'sim' }), 1, {
       seconds: 1,
       faults: [],
       say,
@@ -88,7 +89,9 @@ events: [at 0s: iperf a b udp=yes rate=2mbit for=2s]`
 
   it.each(['loss: 40%', 'delay: 600ms', 'delay: 2s'])('a healthy lab passes with %s', async impair => {
     const text = `version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {${impair}}}]`
-    const { problems } = await runCampaign(parseLab('f', text, { mode: 'sim' }), 1, { seconds: 1 })
+    const { problems } = await runCampaign(FEATURES, parseLab('f', text, { mode: 'sim' }), 1, {
+      seconds: 1,
+    })
     expect(problems).toEqual([])
   })
 
@@ -98,7 +101,7 @@ events: [at 0s: iperf a b udp=yes rate=2mbit for=2s]`
       'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {loss: 100%}}]\n',
       { mode: 'sim' },
     )
-    const { problems } = await runCampaign(lab, 1, { seconds: 1 })
+    const { problems } = await runCampaign(FEATURES, lab, 1, { seconds: 1 })
     expect(problems).toEqual([
       'after the faults: no ping from a to b is answered',
       'after the faults: no ping from b to a is answered',

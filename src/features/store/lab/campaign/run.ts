@@ -10,6 +10,7 @@ import type { LabWatch } from '../../../../lab/inproc/lab-watch.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
 import { World } from '../../../../lab/sim/world.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
+import type { Features } from '../../../../node/features.ts'
 import type { Node } from '../../../../node/node.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { faultCheckRules } from '../../../../stack/base/verdict-rules.ts'
@@ -76,13 +77,14 @@ function othersHaveStore(topology: Topology, { targets }: LabEvent, world: World
  * @throws StackError if the lab cannot be started
  */
 export async function runCampaign(
+  features: Features,
   topology: Topology,
   seed: number,
   options: CampaignOptions = {},
 ): Promise<CampaignResult> {
   const { seconds = SECONDS, say = () => {}, watch, onHistory } = options
   const faults = options.faults ?? faultsOfRun(topology, seed, seconds * 1_000)
-  const world: World = new World({
+  const world: World = new World(features, {
     seed,
     onEvent: (name, event) =>
       say(`${(world.nowMs / 1_000).toFixed(3)} s: ${name}: ${event.name}: ${event.text}`),
@@ -98,6 +100,7 @@ export async function runCampaign(
     config.kind !== 'switch' &&
     (config.services.store === null || hasOnlyStores(topology))
   const simulation = await Simulation.start(
+    features,
     { ...topology, seed, events: [...(topology.events ?? []), ...faults] },
     {
       world,

@@ -1,5 +1,5 @@
 /** Declarations of the commands for a running authority and the nodes that join it; see {@link CommandSpec}. */
-import { type CommandSpec, light, type OptionSpec } from '../../../../tools/cli/command.ts'
+import type { CommandSpec, OptionSpec } from '../../../../tools/cli/command.ts'
 
 const node: OptionSpec = {
   type: 'string',
@@ -160,4 +160,4 @@ const nodeJoin: CommandSpec = {
   load: async () => (await import('./node-join.ts')).nodeJoin,
 }
 
-export const AUTHORITY_COMMANDS = light([caCode, caList, caRevoke, nodeJoin])
+export const AUTHORITY_COMMANDS: readonly CommandSpec[] = [caCode, caList, caRevoke, nodeJoin]

@@ -10,11 +10,10 @@ import { until } from '../../../../../test/support/until.ts'
 import { writeAuthority } from '../../../../distributed/trust/certificates/authority-files.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
+import { checkNodeConfig, Node, readNodeConfig } from '../../../../entry/node.ts'
 import { controlSocketPath } from '../../../../node/base/state-dir.ts'
-import { checkNodeConfig, readNodeConfig } from '../../../../node/config/config.ts'
 import type { NodeConfigInput } from '../../../../node/config/schema.ts'
 import { ControlPort } from '../../../../node/control/control.ts'
-import { Node } from '../../../../node/node.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-join-'))
 const at = (file: string): string => join(directory, file)

@@ -48,7 +48,6 @@ const caInit: CommandSpec = {
       text: 'Replace the intermediate CA, using a root key on a USB stick',
     },
   ],
-  isLight: true,
   load: async () => (await import('./ca-init.ts')).caInit,
 }
 
@@ -135,7 +134,6 @@ const caShow: CommandSpec = {
       text: 'Show the certificate chain that a server in a lab sends',
     },
   ],
-  isLight: true,
   load: async () => (await import('./ca-show.ts')).caShow,
 }
 

@@ -10,8 +10,7 @@ import { until } from '../../../../../test/support/until.ts'
 import { formatPublicKey } from '../../../../distributed/trust/signatures/minisign.ts'
 import { formatSecretKey, newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
-import { checkNodeConfig } from '../../../../node/config/config.ts'
-import { Node } from '../../../../node/node.ts'
+import { checkNodeConfig, Node } from '../../../../entry/node.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`

@@ -128,7 +128,9 @@ export async function checkLoaded(
   source: Uint8Array,
 ): Promise<string | null> {
   const results = hasRules(exported) ? checkExports(invocation, exported, Buffer.from(source).toString()) : []
-  for (const seeded of await seededChecks(exported)) results.push(...(await seeded(invocation, path)))
+  const features = await invocation.host.features()
+  for (const seeded of await seededChecks(features, exported))
+    results.push(...(await seeded(invocation, path)))
   if (results.length === 0) return 'loads'
   const broken = results.filter(({ ok }) => !ok).length
   if (broken === 0) return keptText(results)

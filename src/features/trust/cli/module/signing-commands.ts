@@ -32,7 +32,6 @@ const moduleKeygen: CommandSpec = {
       text: 'Generate a key without a password for a build machine',
     },
   ],
-  isLight: true,
   load: async () => (await import('./module-keys.ts')).moduleKeygen,
 }
 

@@ -1,6 +1,6 @@
 /** Declarations of the commands for users, groups and tickets; see {@link CommandSpec}. */
 
-import { type ArgumentSpec, type CommandSpec, light, type OptionSpec } from '../../../../tools/cli/command.ts'
+import type { ArgumentSpec, CommandSpec, OptionSpec } from '../../../../tools/cli/command.ts'
 import { STORE, STORE_OPTIONS } from '../../../shared/cli/remote/store-arguments.ts'
 
 const NAME: ArgumentSpec = { name: 'NAME', summary: 'name of the user' }
@@ -239,8 +239,8 @@ const groupList: CommandSpec = {
   load: async () => (await import('./users.ts')).groupList,
 }
 
-export const PEOPLE_COMMANDS = light([
+export const PEOPLE_COMMANDS: readonly CommandSpec[] = [
   ...[login, whoami, logout],
   ...[userAdd, userRemove, userPasswd, userGroups, userList, userEnforce],
   ...[groupAllow, groupRevoke, groupRemove, groupList],
-])
+]

@@ -1,5 +1,5 @@
 /** Declaration of `tls explain`; see {@link CommandSpec}. */
-import { type CommandSpec, light, type OptionSpec } from '../../../../tools/cli/command.ts'
+import type { CommandSpec, OptionSpec } from '../../../../tools/cli/command.ts'
 
 /** Options of the commands that make a handshake in order to show it. */
 export const HANDSHAKE_OPTIONS: Readonly<Record<string, OptionSpec>> = {
@@ -80,4 +80,4 @@ const tlsExplain: CommandSpec = {
   load: async () => (await import('./tls-explain.ts')).tlsExplain,
 }
 
-export const TLS_COMMANDS = light([tlsExplain])
+export const TLS_COMMANDS: readonly CommandSpec[] = [tlsExplain]

@@ -9,7 +9,8 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
 import { TestAuthority } from '../../../../../test/support/trust.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
-import { parseLab } from '../../../../lab/file/lab-file.ts'
+import { FEATURES } from '../../../../entry/features.ts'
+import { parseLab } from '../../../../entry/lab.ts'
 import { runInForeground } from '../../../../lab/inproc/inproc-foreground.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-tls-'))
@@ -119,7 +120,7 @@ describe('putnext tls explain', () => {
     const end = new AbortController()
     await new Promise<void>((resolve, reject) => {
       const say = (line: string): void => void (line.includes('is up') && resolve())
-      const ended = runInForeground(parseLab('shop.yaml', text), {
+      const ended = runInForeground(FEATURES, parseLab('shop.yaml', text), {
         say,
         signal: end.signal,
         state: directory,

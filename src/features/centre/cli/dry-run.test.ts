@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { dryRunFolder, serving } from '../../../../../test/support/cli/dry-run.ts'
-import { TestAuthority } from '../../../../../test/support/trust.ts'
+import { dryRunFolder, serving } from '../../../../test/support/cli/dry-run.ts'
+import { TestAuthority } from '../../../../test/support/trust.ts'
 
 const { expectBothRefuse, folder, refusal, run, write } = dryRunFolder()
 const trust = new TestAuthority().config('n')

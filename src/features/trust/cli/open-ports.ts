@@ -1,11 +1,11 @@
 /** The part of `putnext doctor` that says which ports of the running nodes are open to whom. */
 
-import { knownNodes, resolveNode } from '../../../../node/base/find-node.ts'
-import { ControlClient } from '../../../../node/control/client.ts'
-import { tableText } from '../../../../stack/base/text/table.ts'
-import type { Invocation } from '../../../../tools/cli/command.ts'
-import type { CommandHost } from '../../../../tools/cli/command-host.ts'
-import type { CertificateValidity, NodeAccess, PortAccess } from '../../../trust/access.ts'
+import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
+import { ControlClient } from '../../../node/control/client.ts'
+import { tableText } from '../../../stack/base/text/table.ts'
+import type { Invocation } from '../../../tools/cli/command.ts'
+import type { CommandHost } from '../../../tools/cli/command-host.ts'
+import type { CertificateValidity, NodeAccess, PortAccess } from '../access.ts'
 
 /** Longest wait for one node, in ms. */
 const ANSWER_MS = 5_000
