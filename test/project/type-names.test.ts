@@ -6,6 +6,16 @@ import { ROOT } from './tree.ts'
 
 /** Entry points export two types by each of these names, so renaming either would break programs. */
 const RELEASED_TWICE = ['AttachOptions', 'Check', 'CopyPlace', 'Program', 'ServiceContext', 'SocketOptions']
+/** The core has each of these, and `src/entry` exports it to programs with the members of the features. */
+const WITH_FEATURES = [
+  'ControlClient',
+  'CreationListener',
+  'GuestNetwork',
+  'InprocLab',
+  'Node',
+  'StartedLab',
+  'World',
+]
 const EXPORTED_TYPE = /(?<=^export (?:abstract )?(?:interface|type|class) )\w+/gm
 
 it('no two exported types have the same name, except generated and released ones', () => {
@@ -15,5 +25,7 @@ it('no two exported types have the same name, except generated and released ones
     // Two interfaces of one name in one file are one type.
     .flatMap(source => [...new Set(source.match(EXPORTED_TYPE))])
     .sort()
-  expect(names.filter((name, at) => name === names[at - 1])).toEqual(RELEASED_TWICE)
+  expect(names.filter((name, at) => name === names[at - 1])).toEqual(
+    [...RELEASED_TWICE, ...WITH_FEATURES].sort(),
+  )
 })

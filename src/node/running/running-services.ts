@@ -244,6 +244,7 @@ export class RunningServices {
     const context: Partial<ServiceContext> = {
       ...(isNamed ? socketsOf(node, service) : { host: node, network: node.network }),
       processor: { index: processors?.index ?? 0, count: processors?.count ?? 1 },
+      features: node.features,
       name,
       node,
       disk,
