@@ -35,8 +35,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a store knows only the member of another store that a transaction names',
     file: 'src/distributed/store/commit/peers.ts',
-    right: 'const some = places.filter(place => place.cluster === cluster)',
-    wrong: 'const some = places.length === 1 ? places : []',
+    right: 'const some = stores.filter(store => store.cluster === cluster)',
+    wrong: 'const some = stores.length === 1 ? stores : []',
     seed: 3,
     shows: /bank keeps keys locked|does not work again/,
   },

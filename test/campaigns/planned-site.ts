@@ -78,7 +78,7 @@ export class PlannedSite {
         store,
         cluster: CLUSTER,
         name,
-        place,
+        workplace: place,
         port,
       })
       return { close: () => service.close() }

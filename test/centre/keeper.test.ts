@@ -6,7 +6,7 @@ import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key
 import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import type { DiskImages } from '../../src/features/centre/managed/disk-images.ts'
-import { type LifeControl, NodeSupervisor } from '../../src/features/centre/managed/keeper.ts'
+import { NodeSupervisor, type RunControl } from '../../src/features/centre/managed/keeper.ts'
 import { makePackage } from '../../src/features/centre/service/package/release.ts'
 import type { Assignment } from '../../src/features/centre/service/protocol/messages.ts'
 import { EventLog } from '../../src/node/base/event-log.ts'
@@ -22,7 +22,7 @@ const image = (id: string, more: Partial<Assignment> = {}): Assignment => ({
   ...more,
 })
 
-type Script = (images: DiskImages, control: LifeControl) => Promise<void>
+type Script = (images: DiskImages, control: RunControl) => Promise<void>
 
 const crash: Script = async (_, control) => {
   control.started()

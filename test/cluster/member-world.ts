@@ -182,7 +182,7 @@ export class MemberWorld {
     // Until its program has returned, or its member has dropped out.
     for (const { name, runs } of awake)
       for (const piece of runs)
-        if (piece['seat'].life.remainingMs > 0) {
+        if (piece['seat'].lease.remainingMs > 0) {
           if (workers.has(piece.name)) this.fail(`${piece.name} at ${workers.get(piece.name)} and ${name}`)
           workers.set(piece.name, name)
         }

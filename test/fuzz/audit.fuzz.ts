@@ -30,7 +30,7 @@ export const targets: readonly FuzzTarget[] = [
     seeds: [Buffer.from(cluster.sign(ACTION))],
     run(input) {
       try {
-        const { by } = cluster.check.askerOf(Buffer.from(input).toString('latin1'), ACTION, 'content')
+        const { by } = cluster.check.requesterOf(Buffer.from(input).toString('latin1'), ACTION, 'content')
         assert(by === 'person:alice', 'only the signer is accepted')
         return by
       } catch (error) {

@@ -277,8 +277,8 @@ export function undecided(members: readonly core.ElectionMember[], connected: Si
   const begun = Math.max(1, ...all.map(at => now[at]!.kept.round))
   for (const at of waits()) if (now[at]!.kept.round === 0) now[at] = core.enter(now[at]!, begun)
   // In the round that they were in when they started again they nominate nobody; the next one ends the election.
-  const patient = [core.sayAgain, core.sayAgain, core.sayAgain, core.judgeElection]
-  for (const act of [...patient, core.giveUp, ...patient, core.sayAgain])
+  const patient = [core.rebroadcast, core.rebroadcast, core.rebroadcast, core.judgeElection]
+  for (const act of [...patient, core.giveUp, ...patient, core.rebroadcast])
     for (const at of waits()) {
       take(at, act(now[at]!))
       for (let envelope = flying.shift(); envelope !== undefined; envelope = flying.shift())

@@ -24,7 +24,7 @@ import { Prng } from '../../src/stack/base/prng.ts'
 import { instant, milliseconds } from '../../src/stack/base/time.ts'
 import { type Mistake, problemOf } from './election-model.ts'
 
-const PACE = { patience: milliseconds(1_000) }
+const PACE = { timeout: milliseconds(1_000) }
 /** Until then anything may happen. */
 const TROUBLE_MS = 20_000
 /** Of the slowest messages sent in that time. */

@@ -77,7 +77,7 @@ class JobWorld {
       const place = new FaultyPlace(made!.shared, steps, node.runtime, made!.random, taskMs)
       made!.places.set(node.name, place)
       const store = lateStore(node, { address: node.config.services.member!.store[0]! }, () => {})
-      const more = { member: node.member, store, cluster: 'shop', name: node.name, place }
+      const more = { member: node.member, store, cluster: 'shop', name: node.name, workplace: place }
       void MapReduceService.start({ host: node, ...more }).then(
         service => made!.services.set(node.name, service),
         () => {},

@@ -6,7 +6,7 @@ import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { Names } from '../../src/features/naming/service/names.ts'
-import { KeptRegistration } from '../../src/features/naming/service/registration.ts'
+import { RenewedRegistration } from '../../src/features/naming/service/registration.ts'
 import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
 
 const NAMES = '{ services: { names: { store: [10.77.1.2, 10.77.2.2, 10.77.3.2] } } }'
@@ -203,7 +203,7 @@ describe('naming', () => {
   })
 
   it('a change costs as little if there are many instances', async () => {
-    const compared = vi.spyOn(KeptRegistration.prototype, 'compare')
+    const compared = vi.spyOn(RenewedRegistration.prototype, 'compare')
     const count = 40
     for (let i = 0; i < count; i++) await until(p.register('web', { port: 80, name: `w${i}` }))
     await lab.world.run(1_000)

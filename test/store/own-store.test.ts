@@ -4,7 +4,7 @@ import { isAway } from '../../src/distributed/store/client/away.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
-import { connectStore, wayToStore } from '../../src/distributed/store/client/remote.ts'
+import { connectStore, connectToStore } from '../../src/distributed/store/client/remote.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
 import { LOADING_KEY } from '../../src/distributed/store/people/centre-keys.ts'
 import type { Node } from '../../src/entry/node.ts'
@@ -45,7 +45,7 @@ async function three(): Promise<Group> {
 
 /** Does to a store what a load does besides copying keys. @param loadMs - how long the copying takes */
 async function load(number: number, predecessor: bigint, loadMs = 0): Promise<StoreClient> {
-  const { client, ask } = await world.until(wayToStore(router, place(number)))
+  const { client, ask } = await world.until(connectToStore(router, place(number)))
   expect(await world.until(ask(api => api.jump(BigInt(++folders) * 1_000_000_000n)))).toBe('')
   await world.until(client.put(LOADING_KEY, ''))
   await world.run(loadMs)
@@ -122,7 +122,7 @@ it('a link for one id takes any member of that store, and no other', async () =>
   const other = await single(4, 'other')
   const { cluster } = (await connect(1)).place!
   const link = await world.until(LeaderLink.connect(router, [place(4), place(2)], { cluster }))
-  expect(link.places.map(one => one.address).sort()).toEqual([1, 2, 3].map(one => place(one).address))
+  expect(link.endpoints.map(one => one.address).sort()).toEqual([1, 2, 3].map(one => place(one).address))
   const wrong = LeaderLink.connect(router, [place(1)], { cluster: other.place!.cluster })
   expect(await failure(wrong)).toMatchObject({ reason: 'other-store' })
 })

@@ -47,7 +47,7 @@ it('who found a member that could not name the others finds them later', async (
   // It opens its store anew.
   await world.run(3_000)
   for (let i = 0; i < 3; i++) await world.until(late.backOff())
-  expect(late.place).toEqual(place(Number(first[1])))
+  expect(late.endpoint).toEqual(place(Number(first[1])))
   late.close()
 })
 

@@ -82,7 +82,7 @@ export class StoreGroup {
       if (this.unreachable.has(name)) continue
       participant.askAgain()
       coordinator.resendOutcomes()
-      sites.lookAgain()
+      sites.resumeStalled()
     }
     await this.world.run(100)
   }

@@ -34,7 +34,7 @@ export class AuditCluster {
   }
 
   asker(action: AuditAction): AuditAsker {
-    return this.check.askerOf(this.sign(action), action, 'content')
+    return this.check.requesterOf(this.sign(action), action, 'content')
   }
 
   verify(copy: AuditCopy, options: Partial<AuditVerifyOptions> = {}): AuditReport {

@@ -116,7 +116,7 @@ describe('audit log: signed requests', () => {
     const ask =
       (header: string, key = 'a', content = 'content') =>
       () =>
-        own.check.askerOf(header, put(key), content)
+        own.check.requesterOf(header, put(key), content)
     const [header, late] = [own.sign(put('a')), own.sign(put('a'))]
     expect(ask(header, 'b')).toThrow('does not fit its signature')
     expect(ask(header, 'a', 'other content')).toThrow('does not fit its signature')

@@ -38,7 +38,7 @@ describe('campaign/explore', () => {
   it('sees all states if there is none, and says if there are too many', () => {
     expect(explore(jugs(6))).toEqual({ states: 16, isComplete: true, problem: null, run: [] })
     expect(explore(jugs(6), () => null, 10)).toMatchObject({ isComplete: false, problem: null })
-    const look = ([small]: Jugs): string | null => (small === 3 ? 'the small one is full' : null)
-    expect(explore(jugs(6), look)).toMatchObject({ run: ['fill the small one'] })
+    const checkState = ([small]: Jugs): string | null => (small === 3 ? 'the small one is full' : null)
+    expect(explore(jugs(6), checkState)).toMatchObject({ run: ['fill the small one'] })
   })
 })

@@ -27,10 +27,10 @@ export interface Exploration {
 
 const STATES_MAX = 5_000_000
 
-/** @param look - called once with each state; returns what is wrong */
+/** @param checkState - called once with each state; returns what is wrong */
 export function explore<S>(
   model: Model<S>,
-  look: (state: S) => string | null = () => null,
+  checkState: (state: S) => string | null = () => null,
   statesMax = STATES_MAX,
 ): Exploration {
   const seen = new Set([model.keyOf(model.first)])
@@ -38,18 +38,18 @@ export function explore<S>(
   const states: (S | null)[] = [model.first]
   const origins: number[] = [-1]
   const choices: number[] = [0]
-  const wayTo = (at: number): number[] => (at === 0 ? [] : [...wayTo(origins[at]!), choices[at]!])
-  const ended = (problem: string | null, way: readonly number[], isComplete = false): Exploration => ({
+  const pathTo = (at: number): number[] => (at === 0 ? [] : [...pathTo(origins[at]!), choices[at]!])
+  const ended = (problem: string | null, path: readonly number[], isComplete = false): Exploration => ({
     states: seen.size,
     isComplete,
     problem,
-    run: replay(model, way),
+    run: replay(model, path),
   })
   for (let at = 0; at < states.length; at++) {
     const state = states[at]!
     states[at] = null
-    const found = look(state)
-    if (found !== null) return ended(found, wayTo(at))
+    const found = checkState(state)
+    if (found !== null) return ended(found, pathTo(at))
     let choice = -1
     for (const [, next] of model.moves(state)) {
       choice++
@@ -57,7 +57,7 @@ export function explore<S>(
       if (seen.has(key)) continue
       seen.add(key)
       const problem = model.problemOf(next, state)
-      if (problem !== null) return ended(problem, [...wayTo(at), choice])
+      if (problem !== null) return ended(problem, [...pathTo(at), choice])
       if (seen.size > statesMax) return ended(null, [])
       states.push(next)
       origins.push(at)
@@ -67,9 +67,9 @@ export function explore<S>(
   return ended(null, [], true)
 }
 
-function replay<S>(model: Model<S>, way: readonly number[]): string[] {
+function replay<S>(model: Model<S>, path: readonly number[]): string[] {
   let state = model.first
-  return way.map(choice => {
+  return path.map(choice => {
     const [what, next] = [...model.moves(state)][choice]!
     state = next
     return what()

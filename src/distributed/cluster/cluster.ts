@@ -97,7 +97,7 @@ export class Cluster {
 
   private set(value: KeyValue): void {
     const { key, createRevision: incarnation, modRevision: revision } = value
-    const [folder, name] = this.place(key)
+    const [folder, name] = this.splitKey(key)
     if (folder === 'view') this.setView(this.read(viewXdr, value), revision)
     else if (folder === 'pulse') this.pulses.add(name)
     else if (folder === 'trouble') {
@@ -140,7 +140,7 @@ export class Cluster {
   }
 
   private remove(key: string): void {
-    const [folder, name] = this.place(key)
+    const [folder, name] = this.splitKey(key)
     if (folder === 'view') this.setView(null, 0n)
     else if (folder === 'pulse') this.pulses.delete(name)
     else if (folder === 'trouble') this.troubles.delete(name)
@@ -157,7 +157,7 @@ export class Cluster {
   }
 
   /** Splits a key into folder and name: `member/CLUSTER/here/n1` gives [`here`, `n1`]. */
-  private place(key: string): [folder: string, name: string] {
+  private splitKey(key: string): [folder: string, name: string] {
     const rest = key.slice(this.keys.prefix.length)
     const slash = rest.indexOf('/')
     return slash < 0 ? [rest, ''] : [rest.slice(0, slash), rest.slice(slash + 1)]

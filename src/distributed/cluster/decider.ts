@@ -35,7 +35,7 @@ export interface DeciderOptions {
 }
 
 export class Decider {
-  private readonly place: DeciderOptions
+  private readonly options: DeciderOptions
   private readonly seat: MemberSeat
   private readonly again: Again
   private readonly counting: Again
@@ -44,15 +44,15 @@ export class Decider {
   /** Revision of the view at which this member resigned as master. */
   private resignedAt = -1n
 
-  constructor(place: DeciderOptions, seat: MemberSeat) {
-    this.place = place
+  constructor(options: DeciderOptions, seat: MemberSeat) {
+    this.options = options
     this.seat = seat
-    this.again = new Again(place.time, () => this.decide())
-    this.counting = new Again(place.time, () => this.countDrops().catch(() => {}))
+    this.again = new Again(options.time, () => this.decide())
+    this.counting = new Again(options.time, () => this.countDrops().catch(() => {}))
   }
 
   /** Re-evaluates after a change. */
-  look(): void {
+  reconcile(): void {
     this.again.now()
   }
 
@@ -63,13 +63,13 @@ export class Decider {
 
   /** Whether this member may act as master now. */
   get isMaster(): boolean {
-    const { view, viewRevision } = this.place.cluster
+    const { view, viewRevision } = this.options.cluster
     const isNamed = view?.master === this.seat.incarnation && viewRevision !== this.resignedAt
-    return isNamed && this.seat.life.remainingMs > 0
+    return isNamed && this.seat.lease.remainingMs > 0
   }
 
   private async decide(): Promise<void> {
-    const { cluster, heartbeatMs } = this.place
+    const { cluster, heartbeatMs } = this.options
     const { incarnation } = this.seat
     if (this.seat.signal.aborted || cluster.find(incarnation) === null) return
     const isMaster = this.isTurn()
@@ -87,7 +87,7 @@ export class Decider {
 
   /** If the program's rule throws, the work stays where it is until the next heartbeat. */
   private changesOfWork(view: View): PieceChange[] {
-    const { cluster, rule, heartbeatMs } = this.place
+    const { cluster, rule, heartbeatMs } = this.options
     try {
       return changesOfWork(cluster, view, this.seat.incarnation, rule)
     } catch (error) {
@@ -98,7 +98,7 @@ export class Decider {
   }
 
   private nextView(): View | null {
-    const { cluster } = this.place
+    const { cluster } = this.options
     const next = nextView(cluster, this.seat.incarnation)
     const { view, viewRevision } = cluster
     // Our resignation may still commit, although we no longer want to resign. Write a competing view: only one of the
@@ -111,7 +111,7 @@ export class Decider {
    * further successor one heartbeat after the previous.
    */
   private isTurn(): boolean {
-    const { cluster, time, heartbeatMs } = this.place
+    const { cluster, time, heartbeatMs } = this.options
     if (hasMaster(cluster)) {
       this.vacantSince = null
       return cluster.view!.master === this.seat.incarnation
@@ -127,7 +127,7 @@ export class Decider {
 
   /** Commits the changes atomically, and only if the view has not changed since they were decided. */
   private async write(next: View | null, changes: readonly PieceChange[]): Promise<boolean> {
-    const { cluster, xdr } = this.place
+    const { cluster, xdr } = this.options
     const { keys, view, viewRevision } = cluster
     const { incarnation } = this.seat
     const operations: Operation[] = changes.map(({ before, now }) => {
@@ -139,7 +139,7 @@ export class Decider {
     // Stop acting as master before another member can take over.
     if (next !== null && view?.master === incarnation && next.master !== incarnation)
       this.resignedAt = viewRevision
-    const { watcher } = this.place.time
+    const { watcher } = this.options.time
     if (next !== null) watcher?.mark(proposalMark(cluster, next, incarnation))
     if (watcher != null)
       for (const change of changes) watcher.mark(assignmentMark(cluster, change, (next ?? view)!))
@@ -149,7 +149,7 @@ export class Decider {
 
   /** Counts members that dropped out. The store forgets the count once a member has been healthy for a while. */
   private async countDrops(): Promise<void> {
-    const { cluster, store, xdr, heartbeatMs } = this.place
+    const { cluster, store, xdr, heartbeatMs } = this.options
     for (const [name, incarnation] of [...cluster.gone]) {
       const before = cluster.drops.get(name)
       if (before !== undefined && before.last >= incarnation) continue
@@ -166,7 +166,7 @@ export class Decider {
 
   /** @returns false if this member is not the master, or another member changed the view */
   delegate(group: string, member: bigint | null): Promise<boolean> {
-    const { view } = this.place.cluster
+    const { view } = this.options.cluster
     if (view === null || !this.isMaster) return Promise.resolve(false)
     return this.write(delegated(view, group, member), [])
   }

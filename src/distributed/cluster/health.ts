@@ -17,30 +17,31 @@ const BETTER_AFTER = 64
 export interface Latency {
   readonly meanUs: number
   readonly lastUs: number
-  readonly toldUs: number
+  readonly reportedUs: number
   /** Number of consecutive heartbeats far from the reported latency: positive if slower, negative if faster. */
   readonly apart: number
 }
 
-export const UNKNOWN: Latency = { meanUs: 0, lastUs: 0, toldUs: 0, apart: 0 }
+export const UNKNOWN: Latency = { meanUs: 0, lastUs: 0, reportedUs: 0, apart: 0 }
 
 /**
- * Records an answered heartbeat. Each change of `toldUs` is sent to the other members, so it changes only when the
+ * Records an answered heartbeat. Each change of `reportedUs` is sent to the other members, so it changes only when the
  * latency has doubled or halved.
  */
 export function measured(
-  { meanUs, lastUs, toldUs, apart }: Latency,
+  { meanUs, lastUs, reportedUs, apart }: Latency,
   us: number,
   heartbeatMs: number,
 ): Latency {
   const mean = meanUs === 0 ? us : meanUs + (us - meanUs) / SMOOTHING
   const noiseUs = heartbeatMs * 1_000 * NOISE_SHARE
-  const times = Math.max(mean, noiseUs) / Math.max(toldUs, noiseUs)
-  const next = toldUs === 0 || times >= 2 ? Math.max(apart, 0) + 1 : times <= 0.5 ? Math.min(apart, 0) - 1 : 0
-  if (next < WORSE_AFTER && next > -BETTER_AFTER) return { meanUs: mean, lastUs: us, toldUs, apart: next }
+  const times = Math.max(mean, noiseUs) / Math.max(reportedUs, noiseUs)
+  const next =
+    reportedUs === 0 || times >= 2 ? Math.max(apart, 0) + 1 : times <= 0.5 ? Math.min(apart, 0) - 1 : 0
+  if (next < WORSE_AFTER && next > -BETTER_AFTER) return { meanUs: mean, lastUs: us, reportedUs, apart: next }
   // The mean still lags behind a sudden rise, and a figure that is less than half too low would never be corrected.
   const present = Math.max(mean, Math.min(us, lastUs))
-  return { meanUs: present, lastUs: us, toldUs: Math.max(1, Math.round(present)), apart: 0 }
+  return { meanUs: present, lastUs: us, reportedUs: Math.max(1, Math.round(present)), apart: 0 }
 }
 
 /** Incarnations that are much slower than the others. If all are slow, the store or the network is at fault. */

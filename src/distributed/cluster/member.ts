@@ -19,7 +19,7 @@ import { Mirror } from './mirror.ts'
 import { checkName, checkPieceName, clusterKeys } from './names.ts'
 import { Piece } from './piece.ts'
 import { addPieces, removePieces } from './pieces.ts'
-import { LIFE_HEARTBEATS, MemberSeat } from './seat.ts'
+import { MemberSeat, TTL_HEARTBEATS } from './seat.ts'
 import { hasMaster } from './views.ts'
 import { type PieceRun, PieceWorker, type Program } from './worker.ts'
 
@@ -124,7 +124,7 @@ export class Member {
   private readonly running = new Map<string, PieceRun>()
   /** Running activities other than pieces of work. */
   private readonly acts = new Set<Piece>()
-  private place: MemberParts | null = null
+  private parts: MemberParts | null = null
   private reportedView: View | null = null
   private role: 'master' | 'member' | null = null
   private leaving: Promise<void> | null = null
@@ -151,7 +151,7 @@ export class Member {
       this.event('error', 'member.unreadable', `no member has written the value of ${key}`),
     )
     this.mirror = new Mirror(store, time, this.cluster)
-    this.mirror.listen(() => this.look())
+    this.mirror.listen(() => this.reconcile())
     void this.mirror.run()
     void this.live()
   }
@@ -163,7 +163,7 @@ export class Member {
 
   /** Id of the current membership, which changes on every rejoin. Null while this member is not in the cluster. */
   get incarnation(): bigint | null {
-    return this.place?.seat.incarnation ?? null
+    return this.parts?.seat.incarnation ?? null
   }
 
   /** True once {@link leave} was called. Such a member never joins again. */
@@ -173,7 +173,7 @@ export class Member {
 
   /** Whether this member may act as master right now. */
   get isMaster(): boolean {
-    return this.place?.decider.isMaster ?? false
+    return this.parts?.decider.isMaster ?? false
   }
 
   /**
@@ -190,11 +190,11 @@ export class Member {
    * @throws StackError `ERR_TIMED_OUT`, `ERR_NOT_CONNECTED`
    */
   check(): void {
-    this.seat().life.check()
+    this.seat().lease.check()
   }
 
   private seat(): MemberSeat {
-    if (this.place !== null) return this.place.seat
+    if (this.parts !== null) return this.parts.seat
     throw new StackError('ERR_NOT_CONNECTED', `${this.name} is not a member now`, {
       hint: 'it joins by itself as soon as the store answers; onView reports when',
     })
@@ -216,8 +216,8 @@ export class Member {
     need(isWeight, `a weight is a whole number from 0 to ${WEIGHT_MAX}`, '2 gets twice as much as 1')
     this.programs.set(group, program)
     this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
-    await this.place?.seat.publish({ serves: this.serves })
-    this.look()
+    await this.parts?.seat.publish({ serves: this.serves })
+    this.reconcile()
   }
 
   /**
@@ -228,11 +228,11 @@ export class Member {
     checkName(group, 'group of work')
     this.programs.delete(group)
     this.serves = this.serves.filter(served => served.group !== group)
-    void this.place?.seat.publish({ serves: this.serves }).catch(() => {})
+    void this.parts?.seat.publish({ serves: this.serves }).catch(() => {})
     const runs = [...this.running.values()].filter(({ piece }) => piece.group === group)
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} no longer does the work of ${group}`)
     for (const { piece } of runs) piece.stop(reason)
-    const end = after(this.time.clock.now(), milliseconds(this.heartbeatMs * LIFE_HEARTBEATS))
+    const end = after(this.time.clock.now(), milliseconds(this.heartbeatMs * TTL_HEARTBEATS))
     while (runs.some(({ hasStopped }) => !hasStopped) && this.time.clock.now() < end) await this.changed()
   }
 
@@ -244,7 +244,7 @@ export class Member {
    */
   async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
     const seat = this.seat()
-    seat.life.check()
+    seat.lease.check()
     const act = new Piece(seat, '', name, seat.incarnation)
     const stop = (): void => act.stop(seat.signal.reason)
     seat.signal.addEventListener('abort', stop, { once: true })
@@ -296,7 +296,7 @@ export class Member {
         throw new StackError('ERR_PERMISSION', 'only the master delegates', { hint: 'see isMaster' })
       const member = name === null ? null : this.view!.members.find(seat => seat.name === name)
       if (member === undefined) throw new StackError('ERR_NOT_FOUND', `${name} is not a member`)
-      if (await this.place!.decider.delegate(group, member?.incarnation ?? null)) return
+      if (await this.parts!.decider.delegate(group, member?.incarnation ?? null)) return
       await delay(this.time, this.heartbeatMs)
     }
     throw new StackError('ERR_CONFLICT', 'the view changes all the time', { hint: 'try again later' })
@@ -313,20 +313,20 @@ export class Member {
     return this.leave()
   }
 
-  private look(): void {
+  private reconcile(): void {
     const { view, present } = this.cluster
     // Skip the view of a backup, whose members are gone. Its successor may have a lower number than the last one.
     const isLater = (view?.number ?? 0) > (this.reportedView?.number ?? 0)
     if (view !== null && view !== this.reportedView && (isLater || hasMaster(this.cluster)))
       this.reportView(view)
-    const { place } = this
+    const { parts } = this
     // This member's presence key was removed. Others take over once its lease has ended.
-    if (place !== null && present.get(this.name)?.incarnation !== place.seat.incarnation) {
-      if (this.cluster.revision >= place.seat.incarnation) place.seat.life.lose()
+    if (parts !== null && present.get(this.name)?.incarnation !== parts.seat.incarnation) {
+      if (this.cluster.revision >= parts.seat.incarnation) parts.seat.lease.lose()
     }
-    if (place !== null && view !== null) this.markRole(view, place.seat.incarnation)
-    place?.worker.look()
-    place?.decider.look()
+    if (parts !== null && view !== null) this.markRole(view, parts.seat.incarnation)
+    parts?.worker.reconcile()
+    parts?.decider.reconcile()
     this.change?.()
   }
 
@@ -365,13 +365,13 @@ export class Member {
         continue
       }
       if (this.leaving !== null) return void (await seat.release().catch(() => {}))
-      const { decider, worker } = (this.place = this.placeOf(seat))
+      const { decider, worker } = (this.parts = this.partsOf(seat))
       // Publish again if `work()` was called while this member was still joining.
       if (seat.presence.serves !== this.serves) void seat.publish({ serves: this.serves }).catch(() => {})
-      this.look()
+      this.reconcile()
       await anyAborted(seat.signal)
       decider.end()
-      this.place = this.role = null
+      this.parts = this.role = null
       this.time.markRole?.(
         outMark(this.leaving === null ? (seat.signal.reason as Error).message : 'it leaves'),
       )
@@ -398,7 +398,7 @@ export class Member {
     return MemberSeat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
   }
 
-  private placeOf(seat: MemberSeat): MemberParts {
+  private partsOf(seat: MemberSeat): MemberParts {
     const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
     const common = { cluster, store, time, xdr, heartbeatMs }
     const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
@@ -407,7 +407,7 @@ export class Member {
         ...common,
         programs,
         running,
-        onStopped: () => this.look(),
+        onStopped: () => this.reconcile(),
         onFailed: ({ group, name }, error) =>
           this.event(
             'error',
@@ -432,11 +432,11 @@ export class Member {
   }
 
   private async end(): Promise<void> {
-    const { place, time, heartbeatMs } = this
+    const { parts, time, heartbeatMs } = this
     // Bound the wait: if the store is unreachable, the membership expires anyway.
-    if (place !== null)
-      await Promise.race([this.giveUp(place).catch(() => {}), delay(time, heartbeatMs * LIFE_HEARTBEATS)])
-    place?.seat.life.lose()
+    if (parts !== null)
+      await Promise.race([this.giveUp(parts).catch(() => {}), delay(time, heartbeatMs * TTL_HEARTBEATS)])
+    parts?.seat.lease.lose()
     this.mirror.end()
   }
 

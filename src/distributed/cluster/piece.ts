@@ -53,7 +53,7 @@ export class Piece {
 
   /** Time in ms that this member may keep working if the store does not answer. 0 if it must stop. */
   get remainingMs(): number {
-    return this.signal.aborted ? 0 : this.seat.life.remainingMs
+    return this.signal.aborted ? 0 : this.seat.lease.remainingMs
   }
 
   /**
@@ -62,7 +62,7 @@ export class Piece {
    * @throws StackError `ERR_TIMED_OUT`, `ERR_CONFLICT`
    */
   check(): void {
-    this.seat.life.check()
+    this.seat.lease.check()
     this.signal.throwIfAborted()
   }
 

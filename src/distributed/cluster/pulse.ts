@@ -56,10 +56,10 @@ export class Pulse {
     timers.arm(this.timer, after(askedAt, this.heartbeat))
     if (this.unanswered >= OVERDUE_MAX + Math.floor(this.roundTrip / this.heartbeat)) return
     this.unanswered++
-    const isKept = await this.renew()
+    const isRenewed = await this.renew()
     this.unanswered--
-    if (isKept === null || this.signal.aborted) return
-    if (!isKept) return this.stop()
+    if (isRenewed === null || this.signal.aborted) return
+    if (!isRenewed) return this.stop()
     this.roundTrip = between(askedAt, clock.now())
     this.onAnswer(between(dueAt, clock.now()))
   }

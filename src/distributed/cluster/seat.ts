@@ -9,7 +9,7 @@ import { delay } from '../../stack/base/delay.ts'
 import { between } from '../../stack/base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import { KeptLease, type LeaseTime } from '../store/lease/lease.ts'
+import { type LeaseTime, RenewedLease } from '../store/lease/lease.ts'
 import { type Latency, measured, UNKNOWN } from './health.ts'
 import { type Presence, presenceXdr } from './member-types.ts'
 import type { ClusterKeys } from './names.ts'
@@ -19,7 +19,7 @@ import { doIf, madeAt, put, remove, unchanged, unleased } from './steps.ts'
 /** Missed heartbeats until other members suspect a member. */
 const PULSE_HEARTBEATS = 3
 /** Missed heartbeats until a member drops out. */
-export const LIFE_HEARTBEATS = 9
+export const TTL_HEARTBEATS = 9
 
 export interface SeatOptions {
   readonly store: StoreClient
@@ -32,10 +32,10 @@ export interface SeatOptions {
 export class MemberSeat {
   /** Larger for members that join later. */
   readonly incarnation: bigint
-  readonly life: KeptLease
+  readonly lease: RenewedLease
   /** Changes through this client are refused once this incarnation has dropped out. */
   readonly store: StoreClient
-  private readonly place: SeatOptions
+  private readonly options: SeatOptions
   /** The presence that this member last reported. */
   presence: Presence
   /** Whether the latest attempt to publish {@link presence} has failed. The next heartbeat tries again. */
@@ -43,56 +43,56 @@ export class MemberSeat {
   private latency: Latency = UNKNOWN
   private publishing: Promise<unknown> = Promise.resolve()
 
-  private constructor(place: SeatOptions, life: KeptLease, incarnation: bigint, presence: Presence) {
-    this.place = place
-    this.life = life
+  private constructor(options: SeatOptions, lease: RenewedLease, incarnation: bigint, presence: Presence) {
+    this.options = options
+    this.lease = lease
     this.incarnation = incarnation
     this.presence = presence
-    this.store = place.store.under(life.grant)
-    life.afterRenewal = () => {
+    this.store = options.store.under(lease.grant)
+    lease.afterRenewal = () => {
       if (this.isUnpublished) void this.publish({}).catch(() => {})
     }
   }
 
   /** @returns null if the name is taken @throws StackError if the store does not answer */
-  static async take(place: SeatOptions, presence: Presence): Promise<MemberSeat | null> {
-    const { store, time, keys, xdr, name } = place
+  static async take(options: SeatOptions, presence: Presence): Promise<MemberSeat | null> {
+    const { store, time, keys, xdr, name } = options
     const askedAt = time.clock.now()
-    const grant = await store.grant({ ttlMs: presence.heartbeatMs * LIFE_HEARTBEATS, savepoint: false })
-    const life = new KeptLease(store, time, grant, askedAt, { everyMs: presence.heartbeatMs })
+    const grant = await store.grant({ ttlMs: presence.heartbeatMs * TTL_HEARTBEATS, savepoint: false })
+    const lease = new RenewedLease(store, time, grant, askedAt, { everyMs: presence.heartbeatMs })
     try {
       const key = keys.here(name)
       const written = put(key, xdr.encode(presenceXdr, presence), grant.lease)
       const { revision, result } = await doIf(store.under(grant), [unchanged(key, 0n)], [written])
       if (result.succeeded) {
-        const seat = new MemberSeat(place, life, revision, presence)
+        const seat = new MemberSeat(options, lease, revision, presence)
         void seat.beat()
         return seat
       }
       // A key that was overwritten without its lease would block the name forever.
       await doIf(store, [unleased(key)], [remove(key)])
     } catch (error) {
-      await life.release().catch(() => {})
+      await lease.release().catch(() => {})
       throw error
     }
-    await life.release().catch(() => {})
+    await lease.release().catch(() => {})
     return null
   }
 
   get signal(): AbortSignal {
-    return this.life.signal
+    return this.lease.signal
   }
 
   /** Renews the short (pulse) lease until this incarnation ends, and reacquires the lease if it is lost. */
   private async beat(): Promise<void> {
-    const { time, keys, name, store } = this.place
+    const { time, keys, name, store } = this.options
     const { heartbeatMs } = this.presence
     while (!this.signal.aborted)
       try {
         const askedAt = time.clock.now()
         const grant = await store.grant({ ttlMs: heartbeatMs * PULSE_HEARTBEATS, savepoint: false })
         const took = between(askedAt, time.clock.now())
-        const pulse = new Pulse(this.place, grant, heartbeatMs, took, us => this.measure(us))
+        const pulse = new Pulse(this.options, grant, heartbeatMs, took, us => this.measure(us))
         try {
           await doIf(this.store, [], [put(keys.pulse(name), new Uint8Array(0), grant.lease)])
           await anyAborted(pulse.signal, this.signal)
@@ -106,7 +106,7 @@ export class MemberSeat {
 
   private measure(us: number): void {
     this.latency = measured(this.latency, us, this.presence.heartbeatMs)
-    const { toldUs: latencyUs } = this.latency
+    const { reportedUs: latencyUs } = this.latency
     if (latencyUs !== this.presence.latencyUs) void this.publish({ latencyUs }).catch(() => {})
   }
 
@@ -114,9 +114,9 @@ export class MemberSeat {
   publish(more: Partial<Presence>): Promise<void> {
     this.presence = { ...this.presence, ...more }
     this.isUnpublished = false
-    const { keys, xdr, name } = this.place
+    const { keys, xdr, name } = this.options
     const published = this.publishing.then(async () => {
-      const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.life.grant.lease)
+      const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.lease.grant.lease)
       await doIf(this.store, [madeAt(keys.here(name), this.incarnation)], [written])
     })
     this.publishing = published.catch(() => {
@@ -127,8 +127,8 @@ export class MemberSeat {
 
   /** Releases the seat, so that others can take over its work at once. Call it only after all its work has stopped. */
   async release(): Promise<void> {
-    if (!this.signal.aborted) return this.life.release()
+    if (!this.signal.aborted) return this.lease.release()
     // Release the lease in the store anyway: it has expired by our clock, but perhaps not by the store's.
-    await this.place.store.api.release(this.life.grant)
+    await this.options.store.api.release(this.lease.grant)
   }
 }

@@ -14,9 +14,9 @@ function admitted(cluster: Cluster): Present[] {
   const steady = present.filter(
     ({ incarnation, name }) => !before.has(incarnation) && (cluster.drops.get(name)?.count ?? 0) < DROPS_MAX,
   )
-  const kept = [...inside, ...steady]
+  const retained = [...inside, ...steady]
   // If most members are flapping, the fault lies with the store or the path to it, so exclude none.
-  return (kept.length * 2 >= present.length ? kept : present).slice(0, MEMBERS).sort(byIncarnation)
+  return (retained.length * 2 >= present.length ? retained : present).slice(0, MEMBERS).sort(byIncarnation)
 }
 
 /** Whether there is a master that can act, or hand over to another. */

@@ -34,8 +34,8 @@ export function changesOfWork(
   const slow = slowOnes(cluster)
   const changes: PieceChange[] = []
   for (const [group, pieces] of groups) {
-    const takers = takersOf(cluster, view, group, present, slow)
-    for (const change of changesOfGroup(cluster, pieces, present, takers, rule)) changes.push(change)
+    const assignees = assigneesOf(cluster, view, group, present, slow)
+    for (const change of changesOfGroup(cluster, pieces, present, assignees, rule)) changes.push(change)
   }
   return changes.slice(0, CHANGES_MAX)
 }
@@ -44,34 +44,34 @@ export const deciderOf = (view: View, group: string): bigint =>
   view.delegates.find(delegate => delegate.group === group)?.member ?? view.master
 
 /** The members that may get work of this group. */
-function takersOf(
+function assigneesOf(
   cluster: Cluster,
   { members }: View,
   group: string,
   present: ReadonlyMap<bigint, Present>,
   slow: ReadonlySet<bigint>,
 ): Taker[] {
-  const takers: Taker[] = []
+  const assignees: Taker[] = []
   for (const { incarnation, name } of members) {
     const member = present.get(incarnation)
     const served = member?.serves.find(serves => serves.group === group)
     if (member === undefined || member.isLeaving || served === undefined || served.weight === 0) continue
     const weight = served.weight * (slow.has(incarnation) ? SLOW_WEIGHT : 1)
-    takers.push({ incarnation, name, weight })
+    assignees.push({ incarnation, name, weight })
   }
   // A suspect member may still be alive: it keeps its work, but gets nothing new.
-  const heard = takers.filter(({ incarnation }) => !cluster.isSuspect(present.get(incarnation)!))
-  return heard.length > 0 ? heard : takers
+  const heard = assignees.filter(({ incarnation }) => !cluster.isSuspect(present.get(incarnation)!))
+  return heard.length > 0 ? heard : assignees
 }
 
 function changesOfGroup(
   cluster: Cluster,
   pieces: readonly KnownPiece[],
   present: ReadonlyMap<bigint, Present>,
-  takers: readonly Taker[],
+  assignees: readonly Taker[],
   rule: AssignmentRule,
 ): PieceChange[] {
-  const takes = new Set(takers.map(({ incarnation }) => incarnation))
+  const takes = new Set(assignees.map(({ incarnation }) => incarnation))
   const isSilent = ({ owner }: KnownPiece): boolean => {
     const member = present.get(owner)
     return member !== undefined && !member.isLeaving && !takes.has(owner) && cluster.isSuspect(member)
@@ -81,7 +81,7 @@ function changesOfGroup(
     name,
     owner: [next, owner].find(one => takes.has(one)) ?? null,
   }))
-  const wanted = takers.length === 0 ? new Map<string, bigint>() : rule(assigned, takers)
+  const wanted = assignees.length === 0 ? new Map<string, bigint>() : rule(assigned, assignees)
   const changes: PieceChange[] = []
   for (const before of pieces) {
     const isOwned = present.has(before.owner)

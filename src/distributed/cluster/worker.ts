@@ -47,28 +47,28 @@ const FAILED_HEARTBEATS_MAX = 256
 const OWNER_AND_NUMBER_BYTES = 16
 
 export class PieceWorker {
-  private readonly place: WorkerContext
+  private readonly context: WorkerContext
   private readonly seat: MemberSeat
   private readonly releases: Again
   private isClosed = false
 
-  constructor(place: WorkerContext, seat: MemberSeat) {
-    this.place = place
+  constructor(context: WorkerContext, seat: MemberSeat) {
+    this.context = context
     this.seat = seat
-    this.releases = new Again(place.time, () => this.release())
+    this.releases = new Again(context.time, () => this.release())
     seat.signal.addEventListener('abort', () => this.close(seat.signal.reason), { once: true })
   }
 
   /** Starts and stops pieces after a change. */
-  look(): void {
-    const { cluster, running } = this.place
+  reconcile(): void {
+    const { cluster, running } = this.context
     // Check the lease directly: after a stall, it may have expired before the member was notified.
-    if (this.isClosed || this.seat.life.remainingMs === 0) return
+    if (this.isClosed || this.seat.lease.remainingMs === 0) return
     for (const [key, piece] of cluster.pieces) {
       if (piece.owner !== this.seat.incarnation) continue
       // Dropping out makes the master assign the piece again.
       if (piece.isStale) {
-        this.seat.life.lose()
+        this.seat.lease.lose()
         return
       }
       if (piece.next === 0n && !piece.isOver) this.begin(key, piece)
@@ -82,12 +82,12 @@ export class PieceWorker {
 
   /** Whether this member should keep working on a piece. */
   private isOurs(key: string): boolean {
-    const piece = this.place.cluster.pieces.get(key)
+    const piece = this.context.cluster.pieces.get(key)
     return piece?.owner === this.seat.incarnation && piece.next === 0n && !piece.isOver
   }
 
   private begin(key: string, { group, name, number }: KnownPiece): void {
-    const { running, programs, onStopped } = this.place
+    const { running, programs, onStopped } = this.context
     const before = running.get(key)
     if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
     // A finished piece is about to be removed, so do not restart it.
@@ -101,7 +101,7 @@ export class PieceWorker {
       hasStopped: false,
     }
     running.set(key, run)
-    const { time } = this.place
+    const { time } = this.context
     time.watcher?.mark(startMark(key, number))
     void this.run(run, program).then(() => {
       time.watcher?.mark({
@@ -116,18 +116,18 @@ export class PieceWorker {
 
   /** Returns a client that may write for as long as the piece has this owner and number, also while it is stopping. */
   private storeOf(key: string, number: bigint, hasEnded: () => boolean): StoreClient {
-    const { cluster, xdr } = this.place
-    const { store, life, incarnation: owner } = this.seat
+    const { cluster, xdr } = this.context
+    const { store, lease, incarnation: owner } = this.seat
     // A stored piece begins with its owner and number, so these two values enclose it whatever the rest is.
     const first = (of: bigint): Uint8Array =>
       xdr.encode(pieceXdr, { owner, number: of, next: 0n, isOver: false }).slice(0, OWNER_AND_NUMBER_BYTES)
     const compares = valueBetween(cluster.keys.work(key), first(number), first(number + 1n))
     const message = `the piece ${key} has moved or is removed, and this was its former owner`
-    return StoreClient.fenced(store, life.grant, { compares, hasEnded, message })
+    return StoreClient.fenced(store, lease.grant, { compares, hasEnded, message })
   }
 
   private async run({ piece }: PieceRun, program: Program): Promise<void> {
-    const { time, heartbeatMs, onFailed } = this.place
+    const { time, heartbeatMs, onFailed } = this.context
     for (let failures = 0; !piece.signal.aborted; failures++)
       try {
         await program(piece)
@@ -144,28 +144,30 @@ export class PieceWorker {
   close(reason: unknown): void {
     this.isClosed = true
     this.releases.end()
-    for (const { piece, seat } of this.place.running.values()) if (seat === this.seat) piece.stop(reason)
+    for (const { piece, seat } of this.context.running.values()) if (seat === this.seat) piece.stop(reason)
   }
 
   /** Whether any program is still running. */
   get isBusy(): boolean {
-    return [...this.place.running.values()].some(({ seat, hasStopped }) => seat === this.seat && !hasStopped)
+    return [...this.context.running.values()].some(
+      ({ seat, hasStopped }) => seat === this.seat && !hasStopped,
+    )
   }
 
   /** Hands over stopped pieces and removes finished ones. */
   private async release(): Promise<void> {
-    const { cluster, running, xdr, heartbeatMs } = this.place
+    const { cluster, running, xdr, heartbeatMs } = this.context
     const operations: Operation[] = []
     for (const [key, piece] of cluster.pieces) {
       if (piece.owner !== this.seat.incarnation) continue
       const run = running.get(key)
       if (run !== undefined && !run.hasStopped) continue
-      const place = cluster.keys.work(key)
+      const location = cluster.keys.work(key)
       const isFinished = run?.seat === this.seat && run.piece.isFinished
-      if (piece.isOver || isFinished) operations.push(ifUnchanged(place, piece.revision, remove(place)))
+      if (piece.isOver || isFinished) operations.push(ifUnchanged(location, piece.revision, remove(location)))
       else if (piece.next !== 0n) {
         const now = { owner: piece.next, number: cluster.revision, next: 0n, isOver: false }
-        operations.push(ifUnchanged(place, piece.revision, put(place, xdr.encode(pieceXdr, now))))
+        operations.push(ifUnchanged(location, piece.revision, put(location, xdr.encode(pieceXdr, now))))
       }
     }
     if (operations.length === 0 || this.seat.signal.aborted) return

@@ -129,9 +129,9 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   }
 
   *writeInSteps(answer: object): Steps<void> {
-    const { pieces, size } = yield* encodeInSteps(this.served.method.response, answer)
+    const { chunks, size } = yield* encodeInSteps(this.served.method.response, answer)
     this.stream.sendData(frameHead(size), false)
-    for (const piece of pieces) this.stream.sendData(piece, false)
+    for (const chunk of chunks) this.stream.sendData(chunk, false)
   }
 
   finish(error: GrpcError | null): void {

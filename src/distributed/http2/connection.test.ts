@@ -26,9 +26,9 @@ function talk(a: Http2Connection, b: Http2Connection, random = new Prng(1)): voi
     ] as const) {
       const size = Math.min(from.output.size, 1 + random.below(40_000))
       if (size === 0) continue
-      const piece = Buffer.from(from.output.peek().subarray(0, size))
+      const chunk = Buffer.from(from.output.peek().subarray(0, size))
       from.sent(size)
-      to.receive(piece)
+      to.receive(chunk)
     }
 }
 

@@ -55,7 +55,7 @@ export class Http2Connection implements StreamCarrier {
   private readonly flood = new FloodLimit()
   private readonly sender = new Sender(stream => {
     this.takeMore(stream)
-    this.look(stream)
+    this.forgetIfEnded(stream)
   })
   private prefaceBytes: number
   private hasSettings = false
@@ -256,7 +256,7 @@ export class Http2Connection implements StreamCarrier {
     stream.peerEnded = isEnd
     stream.onData?.(data, isEnd)
     if (!isEnd) this.takeMore(stream)
-    this.look(stream)
+    this.forgetIfEnded(stream)
   }
 
   /** Opens the stream's window again, unless the peer does not read our answers. */
@@ -305,7 +305,7 @@ export class Http2Connection implements StreamCarrier {
     stream.peerEnded = endsStream
     if (isNew) this.program.onStream?.(stream, fields, endsStream)
     else stream.onHeaders?.(fields, endsStream)
-    this.look(stream)
+    this.forgetIfEnded(stream)
   }
 
   private accept(id: number): Http2Stream {
@@ -413,7 +413,7 @@ export class Http2Connection implements StreamCarrier {
   putHeaders(stream: Http2Stream, block: Uint8Array, isEnd: boolean): void {
     this.flood.renew(this.streams.size)
     this.sender.headers(stream.id, block, isEnd)
-    this.look(stream)
+    this.forgetIfEnded(stream)
     this.afterEvent()
   }
 
@@ -455,7 +455,7 @@ export class Http2Connection implements StreamCarrier {
   }
 
   /** Forgets a stream that both sides have ended. */
-  private look(stream: Http2Stream): void {
+  private forgetIfEnded(stream: Http2Stream): void {
     if (!stream.ended || !stream.peerEnded || stream.isOver) return
     this.drop(stream)
     stream.over(null)

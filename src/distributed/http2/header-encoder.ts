@@ -3,10 +3,10 @@
  */
 import { type HeaderField, STATIC_FIELDS } from './header-table.ts'
 
-const PLACES = new Map<string, number>()
-for (const [place, [name, value]] of STATIC_FIELDS.entries()) {
-  if (!PLACES.has(name)) PLACES.set(name, place + 1)
-  if (value !== '') PLACES.set(`${name}\n${value}`, place + 1)
+const INDEXES = new Map<string, number>()
+for (const [index, [name, value]] of STATIC_FIELDS.entries()) {
+  if (!INDEXES.has(name)) INDEXES.set(name, index + 1)
+  if (value !== '') INDEXES.set(`${name}\n${value}`, index + 1)
 }
 
 /** §6.3: an update that sets the dynamic table's size to 0. It must start a block. */
@@ -15,14 +15,14 @@ export const EMPTY_TABLE = Buffer.of(0x20)
 export function encodeHeaders(fields: readonly HeaderField[]): Buffer {
   const bytes: number[] = []
   for (const [name, value] of fields) {
-    const whole = value === '' ? undefined : PLACES.get(`${name}\n${value}`)
+    const whole = value === '' ? undefined : INDEXES.get(`${name}\n${value}`)
     if (whole !== undefined) {
       putNumber(bytes, 0x80, 7, whole)
       continue
     }
-    const place = PLACES.get(name) ?? 0
-    putNumber(bytes, 0, 4, place)
-    if (place === 0) putText(bytes, name)
+    const index = INDEXES.get(name) ?? 0
+    putNumber(bytes, 0, 4, index)
+    if (index === 0) putText(bytes, name)
     putText(bytes, value)
   }
   return Buffer.from(bytes)

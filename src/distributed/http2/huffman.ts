@@ -19,7 +19,7 @@ const SYMBOLS = Array.from(LENGTHS, (_, symbol) => symbol).sort((a, b) => bitsOf
 /** For each code length: its first code, the number of codes, and the offset of their symbols in {@link SYMBOLS}. */
 const FIRST = new Int32Array(BITS_MAX + 1)
 const COUNT = new Int32Array(BITS_MAX + 1)
-const PLACE = new Int32Array(BITS_MAX + 1)
+const FIRST_INDEX = new Int32Array(BITS_MAX + 1)
 
 function bitsOf(symbol: number): number {
   return Number.parseInt(LENGTHS[symbol]!, 36)
@@ -28,7 +28,7 @@ function bitsOf(symbol: number): number {
 for (const symbol of SYMBOLS) COUNT[bitsOf(symbol)]!++
 for (let bits = 1; bits <= BITS_MAX; bits++) {
   FIRST[bits] = (FIRST[bits - 1]! + COUNT[bits - 1]!) << 1
-  PLACE[bits] = PLACE[bits - 1]! + COUNT[bits - 1]!
+  FIRST_INDEX[bits] = FIRST_INDEX[bits - 1]! + COUNT[bits - 1]!
 }
 
 /** @returns the text, with one character per byte; null if the code is invalid */
@@ -40,9 +40,9 @@ export function readHuffman(bytes: Uint8Array, from: number, end: number): strin
     for (let bit = 7; bit >= 0; bit--) {
       code = (code << 1) | ((byte >> bit) & 1)
       if (++bits > BITS_MAX) return null
-      const place = code - FIRST[bits]!
-      if (place < 0 || place >= COUNT[bits]!) continue
-      text += String.fromCharCode(SYMBOLS[PLACE[bits]! + place]!)
+      const index = code - FIRST[bits]!
+      if (index < 0 || index >= COUNT[bits]!) continue
+      text += String.fromCharCode(SYMBOLS[FIRST_INDEX[bits]! + index]!)
       code = bits = 0
     }
   }

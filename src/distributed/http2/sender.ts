@@ -88,20 +88,20 @@ export class Sender {
     for (let goesOn = true; goesOn;) {
       goesOn = false
       for (const stream of this.ready)
-        if (this.output.size < OUTPUT_BYTES && this.sendPiece(stream)) goesOn = true
+        if (this.output.size < OUTPUT_BYTES && this.sendChunk(stream)) goesOn = true
     }
     this.isPumping = false
   }
 
   /** @returns false if flow control blocks the stream */
-  private sendPiece(stream: Http2Stream): boolean {
+  private sendChunk(stream: Http2Stream): boolean {
     const room = Math.max(0, Math.min(this.window, stream.sendWindow, this.frameBytes))
     // An empty frame that only ends the stream needs no window.
     if (room === 0 && stream.waitingBytes > 0) {
       if (stream.sendWindow <= 0) this.ready.delete(stream)
       return false
     }
-    const { bytes, isEnd } = stream.takePiece(room)
+    const { bytes, isEnd } = stream.takeChunk(room)
     this.window -= bytes.length
     stream.sendWindow -= bytes.length
     this.output.frame(DATA, isEnd ? END_STREAM : 0, stream.id, bytes)

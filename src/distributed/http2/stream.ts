@@ -90,7 +90,7 @@ export class Http2Stream {
   }
 
   /** For the connection: dequeues up to `most` bytes. */
-  takePiece(most: number): { readonly bytes: Uint8Array; readonly isEnd: boolean } {
+  takeChunk(most: number): { readonly bytes: Uint8Array; readonly isEnd: boolean } {
     const first = this.waiting[0]!
     const end = Math.min(first.length, this.sentOfFirst + most)
     const bytes =

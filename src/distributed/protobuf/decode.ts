@@ -59,7 +59,7 @@ class Decoder {
     while (this.at < end) {
       const tag = this.tag(end)
       const number = tag >>> 3
-      const field = number < type.places.length ? type.fields[type.places[number]!] : undefined
+      const field = number < type.indexes.length ? type.fields[type.indexes[number]!] : undefined
       if (field === undefined) this.skip(tag & 7, end, depth)
       else this.field(field, tag & 7, value, end, depth)
     }

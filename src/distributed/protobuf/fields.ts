@@ -38,7 +38,7 @@ export interface MessageType<T> {
   /** The fields, in ascending order of number. */
   readonly fields: readonly NamedField[]
   /** Index into `fields` for each field number; -1 for unknown numbers. */
-  readonly places: Int16Array
+  readonly indexes: Int16Array
   readonly none: T
 }
 
@@ -102,10 +102,10 @@ export function messageType<F extends Fields>(
     jsonName: field.jsonName ?? property.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`),
   }))
   named.sort((a, b) => a.number - b.number)
-  const places = new Int16Array((named.at(-1)?.number ?? 0) + 1).fill(-1)
-  for (const [place, { number }] of named.entries()) places[number] = place
+  const indexes = new Int16Array((named.at(-1)?.number ?? 0) + 1).fill(-1)
+  for (const [index, { number }] of named.entries()) indexes[number] = index
   const none = Object.fromEntries(named.map(field => [field.property, field.none]))
-  return { name, fields: named, places, none: none as { readonly [K in keyof F]: ValueOf<F[K]> } }
+  return { name, fields: named, indexes, none: none as { readonly [K in keyof F]: ValueOf<F[K]> } }
 }
 
 /** Builds a message from some of its fields, with defaults for the rest. */

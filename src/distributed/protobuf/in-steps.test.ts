@@ -28,10 +28,10 @@ const large = { none: 0n, lists: [small, { first: itemOf(1, 700_000), items, mor
 
 it('a large message is written in several steps, with the bytes of one that is written at once', () => {
   expect([isLarge(lists, large), isLarge(list, small)]).toEqual([true, false])
-  const { pieces, size } = atOnce(encodeInSteps(lists, large))
+  const { chunks, size } = atOnce(encodeInSteps(lists, large))
   const whole = new Encoder().encode(lists, large)
   expect(size).toBe(whole.length)
-  expect(Buffer.concat(pieces).equals(whole)).toBe(true)
+  expect(Buffer.concat(chunks).equals(whole)).toBe(true)
   expect([...encodeInSteps(lists, large)].length).toBeGreaterThan(1)
 })
 

@@ -60,9 +60,9 @@ const only = (field: NamedField, items: unknown[]): Message => ({
   [field.property]: field.isRepeated ? items : items[0],
 })
 
-export interface Pieces {
+export interface Chunks {
   /** The encoded pieces. Large bytes fields are included by reference, not copied. */
-  readonly pieces: readonly Uint8Array[]
+  readonly chunks: readonly Uint8Array[]
   readonly size: number
 }
 
@@ -71,12 +71,12 @@ export function* encodeInSteps(
   type: MessageType<unknown>,
   value: object,
   budget = new Budget(),
-): Steps<Pieces> {
-  const pieces: Uint8Array[] = []
+): Steps<Chunks> {
+  const chunks: Uint8Array[] = []
   let size = 0
-  const add = (piece: Uint8Array): void => {
-    if (piece.length > 0) pieces.push(piece)
-    size += piece.length
+  const add = (chunk: Uint8Array): void => {
+    if (chunk.length > 0) chunks.push(chunk)
+    size += chunk.length
   }
   for (const field of type.fields)
     for (const { items, weight } of batchesOf(field, (value as Message)[field.property])) {
@@ -84,7 +84,7 @@ export function* encodeInSteps(
       if (weight > WHOLE_BYTES && field.message !== null) {
         const inner = yield* encodeInSteps(field.message(), item as object, budget)
         add(encoder.head(field, inner.size))
-        for (const piece of inner.pieces) add(piece)
+        for (const chunk of inner.chunks) add(chunk)
       } else if (weight > WHOLE_BYTES && item instanceof Uint8Array) {
         add(encoder.head(field, item.length))
         add(item)
@@ -93,7 +93,7 @@ export function* encodeInSteps(
         if (budget.spend(weight)) yield
       }
     }
-  return { pieces, size }
+  return { chunks, size }
 }
 
 /** Writes in steps the same text as `JSON.stringify` of {@link toJson}'s result. */

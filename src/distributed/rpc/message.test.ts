@@ -38,8 +38,8 @@ function written(write: () => void): string {
 function read<H>(digits: string, header: () => H, reader: (xdr: XdrDecoder, into: H) => string | null) {
   const bytes = hex(digits)
   const fives = Array.from({ length: Math.floor(bytes.length / 5) }, (_, at) => at * 5)
-  const [whole, divided] = [[], fives].map(places => {
-    const mp = chainOf(arena, bytes, places)
+  const [whole, divided] = [[], fives].map(endpoints => {
+    const mp = chainOf(arena, bytes, endpoints)
     const into = header()
     decoder.start(mp)
     const fault = reader(decoder, into)

@@ -297,7 +297,7 @@ describe('binding: whom a name means is found out while the program runs', () =>
 
   it('a server that moved is found again: the client asks for the port at each connection', async () => {
     const test = makeTestRuntime()
-    const places = new Map<number, TestNet>()
+    const endpoints = new Map<number, TestNet>()
     const registered = { port: 0 }
     const asked: number[] = []
     const serve = (port: number) => {
@@ -314,7 +314,7 @@ describe('binding: whom a name means is found out while the program runs', () =>
         ends.push(end)
         server.accept(end)
       }
-      places.set(port, net)
+      endpoints.set(port, net)
       registered.port = port
       return () => {
         net.onChannel = null
@@ -324,9 +324,9 @@ describe('binding: whom a name means is found out while the program runs', () =>
     }
     const lookup = async () => {
       asked.push(registered.port)
-      const place = places.get(registered.port)
-      if (place === undefined) throw new StackError('ERR_NOT_FOUND', 'nobody has registered')
-      return place.connect()
+      const location = endpoints.get(registered.port)
+      if (location === undefined) throw new StackError('ERR_NOT_FOUND', 'nobody has registered')
+      return location.connect()
     }
     const client = RpcClient.over({ runtime: test.runtime }, lookup, true, { timeoutMs: 1_000 })
     const pass = async () => {

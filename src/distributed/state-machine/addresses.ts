@@ -11,7 +11,7 @@ const ADDRESS_MAX = 64
 /** For each node, the members of the machines that its file names. A client on that node needs no options. */
 export const configuredMembers = new WeakMap<Runtime, Map<string, readonly MemberAddress[]>>()
 
-export const placeText = ({ address, port }: MemberAddress): string =>
+export const formatEndpoint = ({ address, port }: MemberAddress): string =>
   address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 
 /**
@@ -27,29 +27,32 @@ export function parseMemberAddresses(
 ): MemberAddress[] {
   if (!Array.isArray(members) || members.length === 0) throw bad('must list at least one member')
   if (!isPort(port)) throw new StackError('ERR_BAD_ARGUMENT', `port must be from 1 to 65535, not ${port}`)
-  const places = members.map(member => placeOf(member, port, bad))
-  const twice = places.map(placeText).find((text, at, all) => all.indexOf(text) !== at)
+  const endpoints = members.map(member => parseEndpoint(member, port, bad))
+  const twice = endpoints.map(formatEndpoint).find((text, at, all) => all.indexOf(text) !== at)
   if (twice !== undefined) throw bad(`lists ${twice} twice`)
-  return places
+  return endpoints
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for a name that the host can never resolve */
-export function checkNames(host: SocketHost, places: readonly MemberAddress[]): void {
-  const named = places.find(({ address }) => parseAddress(address) === null)
+export function checkNames(host: SocketHost, endpoints: readonly MemberAddress[]): void {
+  const named = endpoints.find(({ address }) => parseAddress(address) === null)
   if (named !== undefined && host.findName === undefined)
     throw new StackError('ERR_BAD_ARGUMENT', `"${named.address}" is a name, and this host resolves none`, {
       hint: "on the kernel's sockets, give IP addresses",
     })
 }
 
-function placeOf(member: string, usualPort: number, bad: (problem: string) => Error): MemberAddress {
+function parseEndpoint(member: string, usualPort: number, bad: (problem: string) => Error): MemberAddress {
   const text = typeof member === 'string' ? member : ''
   if (parseAddress(text) !== null) return { address: text, port: usualPort }
   const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
-  const place = { address: bracketed ?? plain ?? '', port: digits === undefined ? usualPort : Number(digits) }
-  if (!isAddress(place.address) || !isPort(place.port))
+  const endpoint = {
+    address: bracketed ?? plain ?? '',
+    port: digits === undefined ? usualPort : Number(digits),
+  }
+  if (!isAddress(endpoint.address) || !isPort(endpoint.port))
     throw bad(`has ${JSON.stringify(member)}, which is no name or address`)
-  return place
+  return endpoint
 }
 
 export const isAddress = (text: string): boolean =>

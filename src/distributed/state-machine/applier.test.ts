@@ -141,7 +141,7 @@ describe('a command', () => {
   })
 
   const failing = (act: () => unknown): Group =>
-    new Group(defineStateMachine({ ...tickets, commands: { act }, queries: { look: act } }))
+    new Group(defineStateMachine({ ...tickets, commands: { act }, queries: { poll: act } }))
   const throwing = (thrown: unknown) => () => {
     throw thrown
   }

@@ -33,7 +33,7 @@ export const SESSION_IDLE_MS = 3_600_000
 /** A call's number must be less than this above the lowest number that its session still waits for. */
 export const OPEN_CALLS_MAX = 65_536
 /** Most bytes of the replies that all sessions keep for retries. */
-export const KEPT_REPLY_BYTES_MAX = 64 * MIB
+export const CACHED_REPLY_BYTES_MAX = 64 * MIB
 /** Most scheduled commands that wait, and most bytes of their arguments. */
 export const SCHEDULED_MAX = 4_000_000
 export const SCHEDULED_BYTES_MAX = 512 * MIB

@@ -2,7 +2,7 @@
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { type RpcCaller, RpcError } from '../rpc/index.ts'
 import type { MemberAddress } from '../store/client/identity.ts'
-import { placeText } from './addresses.ts'
+import { formatEndpoint } from './addresses.ts'
 import { type DescribeReply, type MachineRefusal, MachineV1Client } from './machine-types.ts'
 
 export const NO_LEADER = 'no member leads: that needs a majority of members that can reach each other'
@@ -53,23 +53,23 @@ export const messageWithHint = ({ message, hint }: { message: string; hint?: str
 
 /**
  * Asks a server what it runs.
- * @param place - for the message
+ * @param endpoint - for the message
  * @throws StackError `ERR_BAD_CONFIG` unless it is a member of the machine `name`; RpcError
  */
 export async function describeMember(
   rpc: RpcCaller,
   name: string,
-  place?: MemberAddress,
+  endpoint?: MemberAddress,
 ): Promise<DescribeReply> {
-  const where = place === undefined ? 'at the address of a member' : `at ${placeText(place)}`
+  const where = endpoint === undefined ? 'at the address of a member' : `at ${formatEndpoint(endpoint)}`
   const stranger = (what: string): StackError =>
     new StackError('ERR_BAD_CONFIG', `${what} answers ${where}`, {
       hint: `list only the addresses and ports of members of ${name}`,
     })
-  const told = await new MachineV1Client(rpc).describe().catch(error => {
+  const reply = await new MachineV1Client(rpc).describe().catch(error => {
     const isOtherProgram = error instanceof RpcError && error.status === 'PROG_UNAVAIL'
     throw isOtherProgram ? stranger('a store or another service') : error
   })
-  if (told.machine !== name) throw stranger(`the state machine ${told.machine}`)
-  return told
+  if (reply.machine !== name) throw stranger(`the state machine ${reply.machine}`)
+  return reply
 }

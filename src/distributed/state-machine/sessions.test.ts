@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { EXPIRED } from './calls.ts'
-import { KEPT_REPLY_BYTES_MAX } from './limits.ts'
+import { CACHED_REPLY_BYTES_MAX } from './limits.ts'
 import { Sessions } from './sessions.ts'
 
 const replyOf = (number: number): Uint8Array => Uint8Array.of(0, number)
@@ -48,7 +48,7 @@ describe('a session with gaps in its numbers', () => {
   })
 
   it('frees the room of the replies that it drops, also after a restore', () => {
-    const large = new Uint8Array(0.6 * KEPT_REPLY_BYTES_MAX)
+    const large = new Uint8Array(0.6 * CACHED_REPLY_BYTES_MAX)
     const first = withGaps()
     first.keep(first.resume(1, 1)!, 12, large)
     const restored = new Sessions()

@@ -4,7 +4,7 @@
  */
 import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, refusalReply } from './calls.ts'
-import { KEPT_REPLY_BYTES_MAX, OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX } from './limits.ts'
+import { CACHED_REPLY_BYTES_MAX, OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX } from './limits.ts'
 
 export interface MachineSession {
   readonly id: number
@@ -95,17 +95,17 @@ export class Sessions {
 
   /** Makes room by ending idle sessions. If that is not enough, a retry learns only that the outcome is unknown. */
   keep(session: MachineSession, number: number, reply: Uint8Array): void {
-    const room = KEPT_REPLY_BYTES_MAX - weightOf(reply)
+    const room = CACHED_REPLY_BYTES_MAX - weightOf(reply)
     if (this.keptBytes > room)
       for (const other of this.byId.values()) {
         if (other !== session && other.replies.length > 0) this.close(other.id)
         if (this.keptBytes <= room) break
       }
-    const kept = this.keptBytes > room ? EXPIRED : reply
-    session.replies.push(kept)
+    const cached = this.keptBytes > room ? EXPIRED : reply
+    session.replies.push(cached)
     session.numbers.push(number)
     session.lastNumber = number
-    this.keptBytes += weightOf(kept)
+    this.keptBytes += weightOf(cached)
   }
 
   save(): SavedSessions {

@@ -11,8 +11,8 @@ import { decodeValue } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
 /** A member does nothing else while it makes or reads a piece. */
-const PIECE_BYTES = 128 * 1024
-const FIRST_PIECE_BYTES = 4_096
+const CHUNK_BYTES = 128 * 1024
+const FIRST_CHUNK_BYTES = 4_096
 const LENGTH_BYTES = 4
 
 /** Encodes the head at once, and reads the parts only as the pieces are read. */
@@ -25,7 +25,7 @@ export function writeSnapshot(
   const writer = new CborWriter(Number.POSITIVE_INFINITY)
   writer.value(head)
   return {
-    [Symbol.iterator]: () => piecesOf(withLengths([writer.written], scheduleParts, stateParts), format),
+    [Symbol.iterator]: () => chunksOf(withLengths([writer.written], scheduleParts, stateParts), format),
   }
 }
 
@@ -40,22 +40,22 @@ function* withLengths(...lists: Iterable<Uint8Array>[]): Generator<Uint8Array> {
 }
 
 /** Copies each chunk before it asks for the next, which may reuse the buffer. */
-function* piecesOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint8Array> {
-  let piece = new Uint8Array(FIRST_PIECE_BYTES).fill(format, 0, 1)
+function* chunksOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint8Array> {
+  let chunk = new Uint8Array(FIRST_CHUNK_BYTES).fill(format, 0, 1)
   let used = 1
   for (const bytes of chunks)
     for (let at = 0; at < bytes.length;) {
-      if (used === piece.length) {
-        yield piece
-        piece = new Uint8Array(PIECE_BYTES).fill(format, 0, 1)
+      if (used === chunk.length) {
+        yield chunk
+        chunk = new Uint8Array(CHUNK_BYTES).fill(format, 0, 1)
         used = 1
       }
-      const count = Math.min(bytes.length - at, piece.length - used)
-      piece.set(bytes.subarray(at, at + count), used)
+      const count = Math.min(bytes.length - at, chunk.length - used)
+      chunk.set(bytes.subarray(at, at + count), used)
       used += count
       at += count
     }
-  yield piece.subarray(0, used)
+  yield chunk.subarray(0, used)
 }
 
 /** Reads a snapshot piece by piece, so that a large one does not hold up the member. */
@@ -81,11 +81,11 @@ export class MachineSnapshotReader<Head> {
     this.stateReaderOf = stateReaderOf
   }
 
-  /** @param piece - is not kept */
-  add(piece: Uint8Array): void {
-    this.isNewer ||= piece[0]! > LOG_FORMAT
+  /** @param chunk - is not kept */
+  add(chunk: Uint8Array): void {
+    this.isNewer ||= chunk[0]! > LOG_FORMAT
     for (let at = 1; !this.isNewer;) {
-      const some = piece.subarray(at, at + this.bytes.length - this.filled)
+      const some = chunk.subarray(at, at + this.bytes.length - this.filled)
       this.bytes.set(some, this.filled)
       this.filled += some.length
       at += some.length

@@ -1,6 +1,6 @@
 /** How the messages and events of replication speak of a state machine. */
-import { type GroupWords, groupWordsOf } from '../store/protocol/group-words.ts'
-import type { StateWords } from '../store/replication/replicated-state.ts'
+import { type GroupWording, groupWordingOf } from '../store/protocol/group-words.ts'
+import type { StateWording } from '../store/replication/replicated-state.ts'
 
 export const machineWords = (name: string) =>
   ({
@@ -8,6 +8,6 @@ export const machineWords = (name: string) =>
     eventPrefix: 'machine',
     name,
     configKey: `services.stateMachines.${name}`,
-  }) satisfies StateWords
+  }) satisfies StateWording
 
-export const machineGroupWords = (name: string): GroupWords => groupWordsOf(machineWords(name))
+export const machineGroupWords = (name: string): GroupWording => groupWordingOf(machineWords(name))

@@ -31,7 +31,7 @@ export const codeOf = (error: unknown): ErrorCode => (error instanceof StackErro
 /** Records each change before it is made. */
 export function auditedService(
   audit: Audit,
-  askerOf: (action: AuditAction, context: RpcContext) => AuditAsker,
+  requesterOf: (action: AuditAction, context: RpcContext) => AuditAsker,
   service: RpcService,
 ): RpcService {
   const audited = (handler: RpcHandler): RpcHandler => {
@@ -53,9 +53,10 @@ export function auditedService(
           throw error
         }
       }
-      const asker = askerOf(action, context)
-      if (asker.request !== undefined && typeof argument === 'object') recordedAskers.set(argument!, asker)
-      return audit.record(action, asker).then(run, refusal && (error => refusal(error, argument)))
+      const requester = requesterOf(action, context)
+      if (requester.request !== undefined && typeof argument === 'object')
+        recordedAskers.set(argument!, requester)
+      return audit.record(action, requester).then(run, refusal && (error => refusal(error, argument)))
     }
     return { ...handler, handle }
   }

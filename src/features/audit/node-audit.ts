@@ -86,8 +86,8 @@ export class NodeAudit {
     const call = { method: request.method!, target: request.url!, body }
     const action = controlAction(call, describeRpc)
     if (action === null) return await run()
-    const asker = await this.askerOf(request, action, contentOf(call))
-    const entry = await this.log.record(action, asker).catch(error => {
+    const requester = await this.requesterOf(request, action, contentOf(call))
+    const entry = await this.log.record(action, requester).catch(error => {
       // A full disk must not keep a node from ending.
       if (action.action === 'control.shutdown') return 0
       throw error
@@ -108,7 +108,7 @@ export class NodeAudit {
     const vouched = networkAsker(context.principal.identity ?? null, context.peer)
     if (!context.signature) return vouched
     try {
-      const signed = this.check.askerOf(context.signature.text, action, context.signature.args)
+      const signed = this.check.requesterOf(context.signature.text, action, context.signature.args)
       if (signed.by === vouched.by) return signed
       throw new StackError('ERR_ACCESS', `it is that of ${signed.by}`)
     } catch (error) {
@@ -121,14 +121,14 @@ export class NodeAudit {
     }
   }
 
-  private async askerOf(
+  private async requesterOf(
     { headers }: IncomingMessage,
     action: AuditAction,
     content: string,
   ): Promise<AuditAsker> {
     const header = headers[SIGNATURE_HEADER]
     try {
-      if (typeof header === 'string') return this.check.askerOf(header, action, content)
+      if (typeof header === 'string') return this.check.requesterOf(header, action, content)
       if (!this.requiresSigned) return LOCAL_USER
       throw new StackError('ERR_ACCESS', 'this node accepts only signed changes', {
         hint: 'get a ticket first: putnext login',

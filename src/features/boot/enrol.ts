@@ -71,15 +71,15 @@ async function findAnswer(
 ): Promise<BootAnswer | null> {
   if (given.boot === undefined && given.centre.length > 0) return null
   const named = given.boot ?? site.offered
-  const places = named ? [named] : await addressesOf(site, BOOT_HOST_NAME)
-  if (places.length === 0) return null
-  const attempt = async (place: string) => {
-    const url = bootServiceUrl(place)
+  const endpoints = named ? [named] : await addressesOf(site, BOOT_HOST_NAME)
+  if (endpoints.length === 0) return null
+  const attempt = async (endpoint: string) => {
+    const url = bootServiceUrl(endpoint)
     const asked = askBootService(site.host, url, { mac: given.mac, needsCode }, site.signal)
     return { url, answer: await asked.catch(at(`the boot service at ${url.host}`)) }
   }
   // One address after the other, since each answer may use up a code.
-  const { url, answer } = await callName(places, { attempt }, site.signal)
+  const { url, answer } = await callName(endpoints, { attempt }, site.signal)
   site.note(`the boot service at ${url.host} knows ${given.mac} as ${answer.name}`)
   if (given.root === undefined || given.root === answer.root) return answer
   throw new StackError(

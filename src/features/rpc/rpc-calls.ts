@@ -81,7 +81,7 @@ export async function rpcCalls(
     isRegistered = true
     return registered
   }
-  const place = port === undefined ? { lookup } : { port }
+  const endpoint = port === undefined ? { lookup } : { port }
   const serverRule = SERVER_RULES.get(program)
   const options = {
     address,
@@ -92,7 +92,7 @@ export async function rpcCalls(
     timeoutMs,
     persistent: false,
     lazy: true,
-    ...place,
+    ...endpoint,
     ...(serverRule === undefined ? {} : { serverRule }),
     ...(credentials === null ? {} : { credentials }),
   }
@@ -104,7 +104,7 @@ export async function rpcCalls(
   const privileged =
     isForFiles && transport === 'tcp' && isAddress(host, address)
       ? await connectPrivileged(host, options, signal).catch(error =>
-          Promise.reject(withPlace(error, request, isRegistered)),
+          Promise.reject(withEndpoint(error, request, isRegistered)),
         )
       : null
   const client =
@@ -119,7 +119,7 @@ export async function rpcCalls(
     await client.ready().catch(error => {
       // A store that failed the check is reported with the call, which the closed client refuses.
       if (signal.aborted || found.store !== undefined) return
-      throw carrier === 'tcp' ? withPlace(error, request, isRegistered) : error
+      throw carrier === 'tcp' ? withEndpoint(error, request, isRegistered) : error
     })
     const args = Buffer.from(request.args, 'base64')
     const procedure = rawProcedure(request)
@@ -141,7 +141,7 @@ export async function rpcCalls(
  * Adds the server that refused to a "connection refused" error.
  * @param isRegistered - whether rpcbind has given the program's port
  */
-function withPlace(
+function withEndpoint(
   error: unknown,
   { address, port, transport, program }: RpcCallsRequest,
   isRegistered: boolean,

@@ -75,12 +75,12 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
   }
 }
 
-function placesOf({ info, options, entry }: PlacedService, { trust, transport = 'tcp' }: NodeConfig) {
+function addressesOf({ info, options, entry }: PlacedService, { trust, transport = 'tcp' }: NodeConfig) {
   const address = kernelAddressOf(entry)
   // A service that listens again on the kernel's sockets also stays on the node's stack.
-  const places = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
+  const endpoints = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
   const carrier = info.rpcPort === undefined || transport === 'tcp' ? {} : { transport }
-  return places.flatMap(kernel =>
+  return endpoints.flatMap(kernel =>
     portsOf(info, options, trust !== undefined).map(port => ({
       ...port,
       kernel,
@@ -92,22 +92,22 @@ function placesOf({ info, options, entry }: PlacedService, { trust, transport = 
 function declaredPorts(features: Features, config: NodeConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
   return placedServices(features, config.services).flatMap(owner =>
-    placesOf(owner, config).flatMap(({ plain = false, ...place }): PortAccess[] => {
+    addressesOf(owner, config).flatMap(({ plain = false, ...endpoint }): PortAccess[] => {
       const [name, info] = [owner.hosted ?? owner.name, owner.info]
       if (!hasTrust) {
-        const callers = admittedBy(owner, config, place.kernel !== null)
-        return [{ service: name, ...place, state: 'open', callers }]
+        const callers = admittedBy(owner, config, endpoint.kernel !== null)
+        return [{ service: name, ...endpoint, state: 'open', callers }]
       }
       const callers = info.underTrust?.hasOwnTls !== true ? callersOf(features, config, name) : ANYONE
-      if (place.protocol === 'tcp' && !plain) {
+      if (endpoint.protocol === 'tcp' && !plain) {
         const from = ownFrom(owner, config)
         const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
         return [
-          { service: name, ...place, state: 'sealed', callers, ...(Array.isArray(from) && { from }) },
+          { service: name, ...endpoint, state: 'sealed', callers, ...(Array.isArray(from) && { from }) },
           ...others.map(
             (service): PortAccess => ({
               service,
-              ...place,
+              ...endpoint,
               state: 'sealed',
               callers: callersOf(features, config, service),
             }),
@@ -115,8 +115,8 @@ function declaredPorts(features: Features, config: NodeConfig): PortAccess[] {
         ]
       }
       return callers.includes('anyone')
-        ? [{ service: name, ...place, state: 'open', callers: ANYONE }]
-        : [{ service: name, ...place, state: 'closed', callers: [] }]
+        ? [{ service: name, ...endpoint, state: 'open', callers: ANYONE }]
+        : [{ service: name, ...endpoint, state: 'closed', callers: [] }]
     }),
   )
 }

@@ -41,12 +41,12 @@ export function startTrust(
   machine: Machine,
   directory = '.',
 ): HeldCredentials {
-  const place = (source: string) => (isPem(source) ? source : resolve(directory, source))
+  const label = (source: string) => (isPem(source) ? source : resolve(directory, source))
   const files = {
-    root: place(config.root),
-    certificate: place(config.certificate),
-    key: place(config.key),
-    revoked: config.revoked === undefined ? undefined : place(config.revoked),
+    root: label(config.root),
+    certificate: label(config.certificate),
+    key: label(config.key),
+    revoked: config.revoked === undefined ? undefined : label(config.revoked),
   } satisfies CredentialFiles
   let credentials: HeldCredentials
   try {

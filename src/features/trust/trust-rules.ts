@@ -69,11 +69,11 @@ export const unknownRules = (allow: Rules, known: readonly string[]): [name: str
     .filter(name => !known.includes(name) && !name.includes('.'))
     .map(name => [name, `no service is called ${JSON.stringify(name)}; ${didYouMean(name, known)}`])
 
-export const checkRules: NonNullable<NodeFeature['check']> = ({ trust, services }, say, features) => {
+export const checkRules: NonNullable<NodeFeature['check']> = ({ trust, services }, report, features) => {
   if (trust === undefined) return
   const wrong = [
     ...unknownRules(trust.allow, ruleNames(features, services)),
     ...tooWideRules(features, services, trust.allow),
   ]
-  for (const [name, message] of wrong) say(['trust', 'allow', name], message)
+  for (const [name, message] of wrong) report(['trust', 'allow', name], message)
 }

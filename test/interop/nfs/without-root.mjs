@@ -13,4 +13,4 @@ process.setgid?.(1_001)
 process.setuid?.(1_001)
 const exports = { data: { directory: process.argv[2] ?? '', insecure: true } }
 const server = await NfsServer.start(host, { exports, port: 0, address: '127.0.0.1' })
-console.log(JSON.stringify({ port: server.places[0]?.port, events }))
+console.log(JSON.stringify({ port: server.listening[0]?.port, events }))

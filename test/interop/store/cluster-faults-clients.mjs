@@ -7,10 +7,10 @@ import { judgeHistory } from '../../../dist/sim/campaign/judge.js'
 import { Recorder } from '../../../dist/sim/checkers/recorder.js'
 
 const [seed, ...addresses] = process.argv.slice(2)
-const places = addresses.map(address => ({ address, port: 7379 }))
+const endpoints = addresses.map(address => ({ address, port: 7379 }))
 const recorder = new Recorder(() => Math.round(performance.now() * 1_000))
 const random = new Prng(Number(seed))
-const clients = new Clients({ recorder, random, stores: [{ name: 'shared', places, isWaiting: true }] })
+const clients = new Clients({ recorder, random, stores: [{ name: 'shared', endpoints, isWaiting: true }] })
 // With options, each call gives a host of its own.
 const hosts = [kernelHost({}), kernelHost({})]
 for (const host of hosts) clients.begin(host)

@@ -5,7 +5,7 @@ import { PROC_UNAVAIL, RpcStatusError } from '../../../src/distributed/rpc/index
 import type { StoreClient } from '../../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
 import { MemberLine } from '../../../src/distributed/store/client/member-line.ts'
-import { connectStore, wayToStore } from '../../../src/distributed/store/client/remote.ts'
+import { connectStore, connectToStore } from '../../../src/distributed/store/client/remote.ts'
 import { AddressBook, STORES_MAX } from '../../../src/distributed/store/commit/address-book.ts'
 import {
   commitAmong,
@@ -176,8 +176,8 @@ describe('a replicated store and a single one', () => {
   })
 
   it('the address book keeps its limit when many stores are introduced at once', async () => {
-    const keeping = vi.spyOn(JointTxns.prototype, 'keepPlaces')
-    const { ask } = await world.until(wayToStore(router, place(4)))
+    const keeping = vi.spyOn(JointTxns.prototype, 'saveAddresses')
+    const { ask } = await world.until(connectToStore(router, place(4)))
     for (const first of [1, 201]) {
       const places = Array.from({ length: 400 }, (_, at) => ({
         cluster: BigInt(first + (at >> 1)),
@@ -206,7 +206,7 @@ describe('a replicated store and a single one', () => {
     await world.run(70_000)
     const [asked, dialled] = calls.map(
       ({ mock }) =>
-        (mock.contexts as MemberLine[]).filter(line => line.place.address === place(1).address).length,
+        (mock.contexts as MemberLine[]).filter(line => line.endpoint.address === place(1).address).length,
     )
     expect([asked, dialled]).toEqual([0, 1])
   })
@@ -234,7 +234,7 @@ describe('a replicated store and a single one', () => {
     await replaceMembers('n2', 'n3')
     await world.start(storeConfig(4))
     await world.run(15_000)
-    const { ask } = await world.until(wayToStore(router, place(4)))
+    const { ask } = await world.until(connectToStore(router, place(4)))
     expect(await world.until(ask(api => api.openTxns()))).toEqual([])
     expect(await read(await connect(5))).toBe('new')
   })
@@ -262,7 +262,7 @@ describe('a replicated store and a single one', () => {
       await world.start(storeConfig(1, {}, { directory: '/other' }))
       await expect(read(bank)).rejects.toMatchObject({ hint: expect.stringContaining('putnext txn locate') })
       const stores = [await connect(5), await connect(4)] as const
-      const { ask } = await world.until(wayToStore(router, place(4)))
+      const { ask } = await world.until(connectToStore(router, place(4)))
       const locate = async (number: number) =>
         (await world.until(ask(api => api.introduce([{ cluster: 0n, name: '', ...place(number) }])))).refusal
       if (means === 'an operator') expect([await locate(1), await locate(6)]).toEqual(['not-awaited', ''])

@@ -1,6 +1,6 @@
 /** A program ends by force, the next one goes on with what it finds, and then the power fails: what was acknowledged is there. */
 import { expect, it } from 'vitest'
-import { KeptFile } from '../../../src/distributed/lecture/election/kept-file.ts'
+import { ElectionFile } from '../../../src/distributed/lecture/election/kept-file.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import { World } from '../../../src/entry/sim.ts'
 import type { VirtualDisk } from '../../../src/lab/sim/disk.ts'
@@ -60,12 +60,12 @@ it('a journal keeps its segments and snapshots', async () => {
 })
 
 it('a member of elections keeps its promise', async () => {
-  const kept = (election: number) => ({ election, group: 1 }) as Parameters<KeptFile['write']>[0]
+  const kept = (election: number) => ({ election, group: 1 }) as Parameters<ElectionFile['write']>[0]
   let ends = 0
   for (let step = 0; step < STEPS; step++) {
     const world = new World({ seed: step })
     const { disk } = world.machine('n1')
-    const file = await world.until(KeptFile.open(disk.mount(), '/e', kept(0)))
+    const file = await world.until(ElectionFile.open(disk.mount(), '/e', kept(0)))
     const hasEnded = endAt(disk, Math.floor(step / LOSSES))
     file.write(kept(1)).catch(() => {})
     await world.run(100)
@@ -73,7 +73,7 @@ it('a member of elections keeps its promise', async () => {
     ends++
     disk.settings.fault = null
     const read = async (): Promise<number> => {
-      const found = await KeptFile.open(disk.mount(), '/e', kept(0))
+      const found = await ElectionFile.open(disk.mount(), '/e', kept(0))
       return (await found.read()).election
     }
     // It acts on what it reads.

@@ -13,13 +13,13 @@ it('a lease is seen and renewed by its number alone, until it ends', async () =>
   await world.run(4_000)
   const { leasesById } = store
   expect(leasesById.ids).toEqual([7n])
-  expect(leasesById.look(lease)).toMatchObject({ ttlMs: 10_000, keys: new Set(['a']) })
-  expect(Math.round(leasesById.look(lease)!.leftMs / 1_000)).toBe(6)
+  expect(leasesById.timeToLive(lease)).toMatchObject({ ttlMs: 10_000, keys: new Set(['a']) })
+  expect(Math.round(leasesById.timeToLive(lease)!.leftMs / 1_000)).toBe(6)
   expect(leasesById.renew(lease)).toBe(10_000)
   await world.run(9_000)
-  expect(leasesById.look(lease)).not.toBeNull()
+  expect(leasesById.timeToLive(lease)).not.toBeNull()
   await world.run(2_000)
-  expect([leasesById.look(lease), leasesById.renew(lease), leasesById.ids]).toEqual([null, null, []])
+  expect([leasesById.timeToLive(lease), leasesById.renew(lease), leasesById.ids]).toEqual([null, null, []])
   expect(store.applied.index).toBeGreaterThan(2)
 })
 

@@ -176,7 +176,7 @@ describe('one store', () => {
     api.renew = ({ lease }) => Promise.reject(site.store.leasesById.renew(lease))
     const held = hold(async lease => {
       await site.world.delay(4_000)
-      expect([lease.signal.aborted, site.store.leasesById.look(lease.holder.lease) !== null]).toEqual([
+      expect([lease.signal.aborted, site.store.leasesById.timeToLive(lease.holder.lease) !== null]).toEqual([
         true,
         true,
       ])

@@ -2,13 +2,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LIFE_HEARTBEATS } from '../../../src/distributed/cluster/seat.ts'
+import { TTL_HEARTBEATS } from '../../../src/distributed/cluster/seat.ts'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
 import { HANG_MS, until } from '../until.ts'
 import { type RunOptions, runLine, type Said } from './run-line.ts'
 
 /** Heartbeat of a member whose lease must not expire, in ms. */
-export const STEADY_HEARTBEAT_MS = Math.floor(HANG_MS / LIFE_HEARTBEATS)
+export const STEADY_HEARTBEAT_MS = Math.floor(HANG_MS / TTL_HEARTBEATS)
 
 export class StoreNode {
   readonly directory = mkdtempSync(join(tmpdir(), 'putnext-store-'))

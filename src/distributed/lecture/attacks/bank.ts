@@ -4,7 +4,7 @@ import { xdrString, xdrVoid } from '../../rpc/xdr/index.ts'
 import type { CertificateSubject, KeyHolder } from '../../trust/certificates/issue.ts'
 import { procedure, type Scene, type SceneNode, sceneAddress, serveScene } from '../fallacies/scene.ts'
 
-export interface AttackScene extends Pick<Scene, 'world' | 'addresses' | 'say'> {
+export interface AttackScene extends Pick<Scene, 'world' | 'addresses' | 'log'> {
   /** The client, the attacker and the bank. */
   readonly nodes: readonly [client: SceneNode, attacker: SceneNode, bank: SceneNode]
   /** Makes the attacker's node answer for an address. @returns a function that undoes this */

@@ -16,7 +16,7 @@ const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
   begin,
   receive,
   goOn: notice,
-  kept: ({ kept }) => ({ phase: kept, elected: 0, attempt: 0 }),
+  kept: ({ kept: stored }) => ({ phase: stored, elected: 0, attempt: 0 }),
   write: kind => ({ ...NOTHING, kind }),
   read: ({ kind }) => MESSAGES.find(known => known === kind) ?? null,
 }

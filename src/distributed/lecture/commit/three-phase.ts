@@ -74,7 +74,8 @@ export const startSite = (self: number, count: number, isWilling: boolean): Thre
   task: null,
 })
 
-export const isDecided = ({ kept }: ThreePhaseSite): boolean => kept === 'committed' || kept === 'aborted'
+export const isDecided = ({ kept: stored }: ThreePhaseSite): boolean =>
+  stored === 'committed' || stored === 'aborted'
 
 const stay = (site: ThreePhaseSite, sendAfterKept: readonly Envelope<ThreePhaseMessage>[] = []): Result => ({
   site,
@@ -96,9 +97,9 @@ function ask(site: ThreePhaseSite, wants: Task['wants'], message: ThreePhaseMess
   return stay(next, [...toAll(site.self, site.reached, message), ...sendAfterKept])
 }
 
-function decide(site: ThreePhaseSite, kept: 'committed' | 'aborted'): Result {
-  const message = kept === 'committed' ? 'commit' : 'abort'
-  return stay({ ...site, kept, task: null }, toAll(site.self, site.reached, message))
+function decide(site: ThreePhaseSite, stored: 'committed' | 'aborted'): Result {
+  const message = stored === 'committed' ? 'commit' : 'abort'
+  return stay({ ...site, kept: stored, task: null }, toAll(site.self, site.reached, message))
 }
 
 /** Advances a coordinator once all reachable sites have answered. */
@@ -181,9 +182,9 @@ export function notice(site: ThreePhaseSite, reached: SiteSet): Result {
   if (site.task !== null) return goOn(next)
   const [elected] = sitesOf(reached)
   if (has(reached, site.coordinator) || elected !== site.self) return stay(next)
-  const heir = { ...next, coordinator: site.self }
-  if (site.kept === 'committed' || site.kept === 'aborted') return decide(heir, site.kept)
-  return ask(heir, 'phases', 'how far?')
+  const successor = { ...next, coordinator: site.self }
+  if (site.kept === 'committed' || site.kept === 'aborted') return decide(successor, site.kept)
+  return ask(successor, 'phases', 'how far?')
 }
 
 /** Restarts a site after a crash. */

@@ -127,9 +127,9 @@ const stay = (site: ElectionMember, sendAfterKept: readonly Envelope<ElectionMes
   site,
   sendAfterKept,
 })
-const keep = (member: ElectionMember, kept: Partial<ElectionRecord>): ElectionMember => ({
+const keep = (member: ElectionMember, stored: Partial<ElectionRecord>): ElectionMember => ({
   ...member,
-  kept: { ...member.kept, ...kept },
+  kept: { ...member.kept, ...stored },
 })
 const reply = (site: ElectionMember, to: number, message: ElectionMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
@@ -152,16 +152,18 @@ export const enter = (member: ElectionMember, round: number): ElectionMember => 
 })
 
 /** Resends every message that others may have missed. Call it repeatedly until there is a winner. */
-export function sayAgain(member: ElectionMember): Result {
-  const { self, kept, hears, over, announced } = member
-  const { round, acknowledged, agreed, winner } = kept
+export function rebroadcast(member: ElectionMember): Result {
+  const { self, kept: stored, hears, over, announced } = member
+  const { round, acknowledged, agreed, winner } = stored
   if (winner !== null || round === 0) return stay(member)
   const nominee = nominationOf(member)?.nominee ?? null
-  const said = [...broadcast(member, { kind: 'nominate', round, nominee, hears, isOver: has(over, self) })]
+  const messages = [
+    ...broadcast(member, { kind: 'nominate', round, nominee, hears, isOver: has(over, self) }),
+  ]
   if (acknowledged !== null && acknowledged.by !== self)
-    said.push({ from: self, to: acknowledged.by, message: { kind: 'acknowledge', round, agreed } })
-  if (announced !== null) said.push(...broadcast(member, { kind: 'announce', round, winner: announced }))
-  return stay(member, said)
+    messages.push({ from: self, to: acknowledged.by, message: { kind: 'acknowledge', round, agreed } })
+  if (announced !== null) messages.push(...broadcast(member, { kind: 'announce', round, winner: announced }))
+  return stay(member, messages)
 }
 
 /**
@@ -169,11 +171,11 @@ export function sayAgain(member: ElectionMember): Result {
  * acknowledged.
  */
 export function judgeElection(member: ElectionMember): Result {
-  const { self, kept, rule } = member
+  const { self, kept: stored, rule } = member
   const best = betterOf(rule, nominationOf(member), member.best)
-  if (kept.winner !== null || kept.acknowledged !== null || best === null) return stay(member)
+  if (stored.winner !== null || stored.acknowledged !== null || best === null) return stay(member)
   const next = keep(member, { acknowledged: best })
-  const { round, agreed } = kept
+  const { round, agreed } = stored
   if (best.by === self) return countAcknowledgment(next, self, agreed)
   return reply(next, best.by, { kind: 'acknowledge', round, agreed })
 }

@@ -6,7 +6,7 @@ import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
 import { readWhole, removeRest, replaceWhole, temporaryName } from '../../base/whole-file.ts'
 import type { ElectionRecord } from './election.ts'
 
-export interface KeptElection extends ElectionRecord {
+export interface StoredElection extends ElectionRecord {
   /** Election number, starting at 1. 0 before the first. */
   readonly election: number
   /** Checksum of the member list and rule, without which member numbers are meaningless. */
@@ -18,7 +18,7 @@ const LOCK = 'lock'
 const VERSION = 1
 const TITLE = 'putnext-election'
 
-export class KeptFile {
+export class ElectionFile {
   private readonly disk: Disk
   private readonly folder: string
   private readonly lock: DiskLock
@@ -34,7 +34,7 @@ export class KeptFile {
    * disk may not be mounted, and a member that forgets its promises would break them.
    * @throws StackError `ERR_BUSY`, `ERR_NOT_FOUND`
    */
-  static async open(disk: Disk, folder: string, first: KeptElection): Promise<KeptFile> {
+  static async open(disk: Disk, folder: string, first: StoredElection): Promise<ElectionFile> {
     const names = await disk.list(folder).catch(error => {
       if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
       throw error
@@ -46,7 +46,7 @@ export class KeptFile {
       })
     await disk.makeFolder(folder)
     const lock = await disk.lock(`${folder}/${LOCK}`)
-    const file = new KeptFile(disk, folder, lock)
+    const file = new ElectionFile(disk, folder, lock)
     try {
       await removeRest(disk, `${folder}/${temporaryName(NAME)}`)
       if (names?.includes(NAME) !== true) await file.write(first)
@@ -60,7 +60,7 @@ export class KeptFile {
   }
 
   /** @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
-  async read(): Promise<KeptElection> {
+  async read(): Promise<StoredElection> {
     const path = `${this.folder}/${NAME}`
     const [title = '', body = ''] = new TextDecoder().decode(await readWhole(this.disk, path)).split('\n')
     const [name, version, sum] = title.split(' ')
@@ -76,12 +76,12 @@ export class KeptFile {
       throw new StackError('ERR_DAMAGED', `${path} is damaged: the promises of this member are lost`, {
         hint: 'let the others end their election without it, remove the folder, and start this node again',
       })
-    return JSON.parse(body) as KeptElection
+    return JSON.parse(body) as StoredElection
   }
 
   /** Writes the promises. They are durable when this resolves. */
-  async write(kept: KeptElection): Promise<void> {
-    const body = JSON.stringify(kept)
+  async write(stored: StoredElection): Promise<void> {
+    const body = JSON.stringify(stored)
     const bytes = new TextEncoder().encode(`${TITLE} ${VERSION} ${sumOf(body)}\n${body}\n`)
     await replaceWhole(this.disk, `${this.folder}/${NAME}`, bytes)
   }

@@ -7,13 +7,13 @@ import {
   enter,
   giveUp,
   judgeElection,
+  rebroadcast,
   receive,
-  sayAgain,
 } from './election.ts'
 
 export interface ElectionPace {
   /** Time that a member waits for nominations in the first round: several times the delay of a message. */
-  readonly patience: Duration
+  readonly timeout: Duration
 }
 
 /** Repeats of each message per waiting period. Two members must answer each other before a nomination counts. */
@@ -43,8 +43,8 @@ export interface PacedStep {
 export const atRest = (member: ElectionMember, now: Instant): Paced => ({ member, since: now, pollAt: null })
 
 /** Time that a member waits for nominations in a round. */
-export const waitIn = (round: number, { patience }: ElectionPace): Duration =>
-  (patience * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
+export const waitIn = (round: number, { timeout }: ElectionPace): Duration =>
+  (timeout * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
 
 /**
  * Longest duration of an election once a majority is connected, if messages take at most an eighth of the longest wait.
@@ -64,7 +64,7 @@ export function tick(paced: Paced, now: Instant, pace: ElectionPace): PacedStep 
   const sent: Envelope<ElectionMessage>[] = []
   let next = paced
   const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
-  for (const act of [...due, sayAgain]) {
+  for (const act of [...due, rebroadcast]) {
     const step = take(next, act(next.member), now)
     next = step.paced
     sent.push(...step.sendAfterKept)
@@ -79,9 +79,9 @@ export function receivePaced(
   pace: ElectionPace,
 ): PacedStep {
   const step = take(paced, receive(paced.member, envelope), now)
-  const { kept } = step.paced.member
-  if (kept.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
-  if (kept.round === paced.member.kept.round) return step
+  const { kept: stored } = step.paced.member
+  if (stored.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
+  if (stored.round === paced.member.kept.round) return step
   // A member that learns of an election, or of a later round, joins at once.
   const { paced: next, sendAfterKept } = tick(step.paced, now, pace)
   return { paced: next, sendAfterKept: [...step.sendAfterKept, ...sendAfterKept] }
@@ -97,11 +97,11 @@ function take(
 }
 
 function nextBeat(
-  { self, kept, over }: ElectionMember,
+  { self, kept: stored, over }: ElectionMember,
   now: Instant,
-  { patience }: ElectionPace,
+  { timeout }: ElectionPace,
 ): Instant | null {
-  if (kept.winner !== null) return null
+  if (stored.winner !== null) return null
   // A member that is only waiting for others can send less often.
-  return after(now, (has(over, self) ? patience : Math.ceil(patience / BEATS)) as Duration)
+  return after(now, (has(over, self) ? timeout : Math.ceil(timeout / BEATS)) as Duration)
 }

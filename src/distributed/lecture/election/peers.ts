@@ -21,7 +21,7 @@ export class ElectionPeers {
   }
 
   /** Sends a vote without any delivery guarantee. @param timeoutMs - how long to keep trying */
-  say(to: number, vote: Vote, timeoutMs = TIMEOUT_MS): void {
+  send(to: number, vote: Vote, timeoutMs = TIMEOUT_MS): void {
     if (this.isClosed) return
     this.to(to)
       .then(client => new ElectionV1Client(client).say(vote, { timeoutMs }))

@@ -25,12 +25,12 @@ import {
   type Vote,
   VoteKind,
 } from './election-types.ts'
-import { type KeptElection, KeptFile } from './kept-file.ts'
+import { ElectionFile, type StoredElection } from './kept-file.ts'
 import { markStep } from './marks.ts'
 import { atRest, type Paced, type PacedStep, receivePaced, tick, wake } from './pace.ts'
 import { ElectionPeers } from './peers.ts'
 import { type RuleName, ruleOf } from './rules.ts'
-import { ELECTION_PORT, PATIENCE_MS } from './settings.ts'
+import { ELECTION_PORT, NOMINATION_MS } from './settings.ts'
 import { type StepReport, stepsBetween } from './step-reports.ts'
 import { NOBODY, readVote, writeVote } from './votes.ts'
 
@@ -77,7 +77,7 @@ export class ElectionServer {
   private readonly timer = new Timer(() => void this.change(state => this.onTime(state)))
   private readonly steps: Step[] = []
   private onStep: ((step: Step) => void) | null = null
-  private file: KeptFile | null = null
+  private file: ElectionFile | null = null
   private state: State
   /** A Lamport clock. */
   private time = 0
@@ -86,14 +86,14 @@ export class ElectionServer {
   private isClosed = false
 
   private constructor(host: SocketHost, options: ElectionOptions) {
-    const { members, name, rule = 'largest', patienceMs = PATIENCE_MS, port = ELECTION_PORT } = options
+    const { members, name, rule = 'largest', patienceMs = NOMINATION_MS, port = ELECTION_PORT } = options
     this.host = host
     this.options = options
     this.names = Object.keys(members)
     this.self = this.names.indexOf(name)
     this.rule = rule
     this.group = crc32c(new TextEncoder().encode(JSON.stringify([this.names, rule]))) >>> 0
-    this.pace = { patience: milliseconds(patienceMs) }
+    this.pace = { timeout: milliseconds(patienceMs) }
     this.peers = new ElectionPeers(host, Object.values(members), port)
     this.server = new RpcServer(host, {
       gate: new CallerGate(host, {
@@ -107,7 +107,7 @@ export class ElectionServer {
     this.state = this.fresh(0)
   }
 
-  /** @throws StackError as `KeptFile.open`, and if the port is taken */
+  /** @throws StackError as `ElectionFile.open`, and if the port is taken */
   static async start(host: SocketHost, options: ElectionOptions): Promise<ElectionServer> {
     const member = new ElectionServer(host, options)
     try {
@@ -122,7 +122,7 @@ export class ElectionServer {
 
   private async open(): Promise<void> {
     const { disk, directory } = this.options
-    this.file = await KeptFile.open(disk, directory, this.keptOf(this.state))
+    this.file = await ElectionFile.open(disk, directory, this.toStored(this.state))
     this.state = this.restored(await this.file.read())
     this.server.add(
       electionV1Service({
@@ -142,7 +142,7 @@ export class ElectionServer {
   }
 
   /** Restores the state saved on disk. @throws StackError `ERR_BAD_CONFIG` */
-  private restored({ election, group, ...kept }: KeptElection): State {
+  private restored({ election, group, ...stored }: StoredElection): State {
     if (group !== this.group)
       throw new StackError(
         'ERR_BAD_CONFIG',
@@ -150,10 +150,10 @@ export class ElectionServer {
         { hint: 'give the new group a folder of its own, on each of its nodes' },
       )
     const { paced } = this.fresh(election)
-    return { election, paced: { ...paced, member: restartMember({ ...paced.member, kept }) } }
+    return { election, paced: { ...paced, member: restartMember({ ...paced.member, kept: stored }) } }
   }
 
-  private keptOf({ election, paced }: State): KeptElection {
+  private toStored({ election, paced }: State): StoredElection {
     return { election, group: this.group, ...paced.member.kept }
   }
 
@@ -179,8 +179,8 @@ export class ElectionServer {
     if (this.isClosed) return
     const was = this.state
     const { election, paced, sendAfterKept } = act(was)
-    const kept = this.keptOf({ election, paced })
-    if (JSON.stringify(kept) !== JSON.stringify(this.keptOf(was))) await this.file!.write(kept)
+    const stored = this.toStored({ election, paced })
+    if (JSON.stringify(stored) !== JSON.stringify(this.toStored(was))) await this.file!.write(stored)
     if (this.isClosed) return
     this.state = { election, paced }
     const member = election === was.election ? was.paced.member : this.fresh(election).paced.member
@@ -215,13 +215,15 @@ export class ElectionServer {
 
   /** True if this member is in an election that has no winner yet. */
   get isUnderWay(): boolean {
-    return isUnderWay(this.state)
+    return isInProgress(this.state)
   }
 
   /** Begins an election, unless one is under way. @returns its number */
   async call(): Promise<number> {
     await this.change(state => {
-      return isUnderWay(state) ? { ...state, sendAfterKept: [] } : this.onTime(this.fresh(state.election + 1))
+      return isInProgress(state)
+        ? { ...state, sendAfterKept: [] }
+        : this.onTime(this.fresh(state.election + 1))
     })
     // The number may be that of the last election, whose winner the caller would take for a new one.
     if (this.isClosed) throw new StackError('ERR_HANGUP', 'the member has stopped', { mayHaveRun: true })
@@ -258,7 +260,7 @@ export class ElectionServer {
   // ---- what it says
 
   private send(election: number, { to, message }: Envelope<ElectionMessage>): void {
-    this.peers.say(to, { ...this.envelope(to, election), ...writeVote(message) })
+    this.peers.send(to, { ...this.envelope(to, election), ...writeVote(message) })
   }
 
   private envelope(to: number, election: number): Pick<Vote, 'group' | 'election' | 'from' | 'to' | 'time'> {
@@ -276,7 +278,7 @@ export class ElectionServer {
       isOver: false,
     }
     for (const to of this.names.keys())
-      if (to !== this.self) this.peers.say(to, { ...this.envelope(to, 0), ...nothing }, ASK_MS)
+      if (to !== this.self) this.peers.send(to, { ...this.envelope(to, 0), ...nothing }, ASK_MS)
   }
 
   private record(election: number, reports: readonly StepReport[]): void {
@@ -337,7 +339,7 @@ export class ElectionServer {
   }
 }
 
-function isUnderWay({ paced }: State): boolean {
+function isInProgress({ paced }: State): boolean {
   const { round, winner } = paced.member.kept
   return round > 0 && winner === null
 }

@@ -3,6 +3,6 @@ import type { MEMBERS } from './election-types.ts'
 
 export const ELECTION_PORT = 7_380
 /** Time in ms to collect nominations in the first round. */
-export const PATIENCE_MS = 1_000
+export const NOMINATION_MS = 1_000
 /** As in election.x, for the declaration, which loads no stubs. */
 export const MEMBERS_MAX: typeof MEMBERS = 30

@@ -7,8 +7,8 @@ import { NOBODY } from './votes.ts'
 export type StepReport = Pick<Step, 'kind' | 'round' | 'who' | 'by' | 'members'>
 
 export function stepsBetween(was: ElectionMember, now: ElectionMember): StepReport[] {
-  const { self, kept, over, announced, acknowledgedBy, agreedBy, latest, quorum } = now
-  const { round, acknowledged, agreed, winner } = kept
+  const { self, kept: stored, over, announced, acknowledgedBy, agreedBy, latest, quorum } = now
+  const { round, acknowledged, agreed, winner } = stored
   const reports: StepReport[] = []
   const addReport = (kind: StepKind, who = NOBODY, by = NOBODY, members: SiteSet = 0): void => {
     reports.push({ kind, round, who, by, members })

@@ -32,7 +32,7 @@ it('a cause that is heard of later still comes first, and every step comes once'
   const [a, b] = [new Asked(0), new Asked(1)]
   const timeline = new ElectionTimeline()
   const told: Step[] = []
-  const look = (between = () => {}): void => {
+  const poll = (between = () => {}): void => {
     const question = timeline.ask()
     const first = a.answer(question('a'))
     between()
@@ -48,14 +48,14 @@ it('a cause that is heard of later still comes first, and every step comes once'
   let cause: Step | null = null
   let effect: Step | null = null
   // b answers after a has caused something there; a has answered already.
-  look(() => {
+  poll(() => {
     cause = a.does()
     effect = b.does(cause)
   })
   expect(told).toEqual([])
-  look()
+  poll()
   expect(told).toEqual([cause, effect])
   expect(timeline.isWaiting).toBe(false)
-  look()
+  poll()
   expect(told).toHaveLength(2)
 })

@@ -3,12 +3,12 @@ import { unreachable } from '../../../stack/base/assert.ts'
 import type { ElectionMessage } from './election.ts'
 import { type Vote, VoteKind } from './election-types.ts'
 
-type Said = Omit<Vote, 'group' | 'election' | 'from' | 'to' | 'time'>
+type VoteBody = Omit<Vote, 'group' | 'election' | 'from' | 'to' | 'time'>
 
 export const NOBODY = -1
 const NOTHING = { round: 0, who: NOBODY, agreedRound: 0, hears: 0, isOver: false }
 
-export function writeVote(message: ElectionMessage): Said {
+export function writeVote(message: ElectionMessage): VoteBody {
   switch (message.kind) {
     case 'nominate': {
       const { round, nominee, hears, isOver } = message
@@ -32,7 +32,7 @@ export function writeVote(message: ElectionMessage): Said {
 
 /** @param count - number of members @returns null for an invalid vote */
 export function readVote(
-  { kind, round, who, agreedRound, hears, isOver }: Said,
+  { kind, round, who, agreedRound, hears, isOver }: VoteBody,
   count: number,
 ): ElectionMessage | null {
   const isSomebody = who >= 0 && who < count

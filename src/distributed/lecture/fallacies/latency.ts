@@ -4,7 +4,7 @@ import { type Ending, type Fallacy, type Scene, secondsText } from './scene.ts'
 
 const TIMES = 40
 /** Time after which the customer gives up, in ms. */
-const PATIENCE_MS = 3_000
+const TIMEOUT_MS = 3_000
 
 const priceKey = (item: number): string => `price/${String(item).padStart(5, '0')}`
 const numberIn = (bytes: Uint8Array): number => Number(new TextDecoder().decode(bytes))
@@ -37,10 +37,10 @@ async function shop(
     const beganMs = world.nowMs
     const sum = await sumOf(store, times)
     const tookMs = Math.round(world.nowMs - beganMs)
-    const isHealthy = tookMs <= PATIENCE_MS && sum === 2 * times
+    const isHealthy = tookMs <= TIMEOUT_MS && sum === 2 * times
     const after = isHealthy
       ? 'and the customer pays'
-      : `and the customer left after ${secondsText(PATIENCE_MS)}`
+      : `and the customer left after ${secondsText(TIMEOUT_MS)}`
     const text = `summed up ${times} prices in ${secondsText(tookMs)}, ${after}`
     return { isWell: isHealthy, text, figures: { times, tookMs } }
   } finally {

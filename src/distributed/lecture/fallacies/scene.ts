@@ -39,7 +39,7 @@ export interface Scene {
   readonly addresses: readonly string[]
   /** Number of repetitions; omitted for the default. */
   readonly times?: number
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
   readonly names: (store: StoreClient, node: SceneNode) => SceneNames
 }
 

@@ -43,9 +43,9 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
     rpcHandler(LOCK, () => locks.lock()),
     rpcHandler(OPEN, cookie => locks.open(cookie)),
   )
-  const place = { ...sceneAddress(addresses[2]!), transport: 'tcp' } as const
-  const owner = await RpcClient.connect(nodes[0]!, place)
-  const forger = await RpcClient.connect(nodes[1]!, place)
+  const endpoint = { ...sceneAddress(addresses[2]!), transport: 'tcp' } as const
+  const owner = await RpcClient.connect(nodes[0]!, endpoint)
+  const forger = await RpcClient.connect(nodes[1]!, endpoint)
   try {
     await owner.call(LOCK, undefined)
     // The forger takes a lock of its own, to see what cookies look like.
@@ -64,7 +64,7 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
 function forgery(own: Uint8Array, guess: number, { runtime: { random } }: SceneNode): Uint8Array {
   if (guess % 2 === 0) return own.map(() => random.below(256))
   const [low, high] = [guess >> 1, guess >> 9]
-  return own.map((byte, place) => byte - (place === 15 ? low : place === 14 ? high : 0))
+  return own.map((byte, index) => byte - (index === 15 ? low : index === 14 ? high : 0))
 }
 
 async function ours({ nodes, addresses, times = TIMES }: Scene): Promise<Ending> {

@@ -40,8 +40,8 @@ async function offer(scene: Scene, index: number): Promise<() => Promise<void>> 
 }
 
 async function ask(node: SceneNode, address: string): Promise<boolean> {
-  const place = { ...sceneAddress(address), transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
-  const client = await RpcClient.connect(node, { ...place, lazy: true })
+  const endpoint = { ...sceneAddress(address), transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
+  const client = await RpcClient.connect(node, { ...endpoint, lazy: true })
   try {
     await client.call(ASK, undefined)
     return true
@@ -54,7 +54,7 @@ async function ask(node: SceneNode, address: string): Promise<boolean> {
 
 /** Plays the story. Halfway through the requests, the service moves to another node. */
 async function play(scene: Scene, find: Find, attempts: number): Promise<Ending> {
-  const { nodes, times = TIMES, say } = scene
+  const { nodes, times = TIMES, log } = scene
   let end = await offer(scene, 2)
   let answered = 0
   try {
@@ -62,7 +62,7 @@ async function play(scene: Scene, find: Find, attempts: number): Promise<Ending>
       if (time === times >> 1) {
         await end()
         end = await offer(scene, 3)
-        say(`the service moves from ${nodes[2]!.name} to ${nodes[3]!.name}`)
+        log(`the service moves from ${nodes[2]!.name} to ${nodes[3]!.name}`)
       }
       for (let attempt = 1; attempt <= attempts; attempt++) {
         const address = await find()

@@ -36,9 +36,13 @@ describe('bytes that are no records', () => {
   it.each(FAULTS)('%s, to a server', async (_, bytes) => {
     host = makeNetHost()
     const server = new RpcServer(host).add(SERVICE)
-    const [place] = await server.listen({ port: 0, transports: ['tcp'] })
-    const honest = await RpcClient.connect(host, { address: ADDRESS, port: place!.port, transport: 'tcp' })
-    const hostile = TcpConnection.connect(host.runtime, { address: ADDRESS, port: place!.port })
+    const [listening] = await server.listen({ port: 0, transports: ['tcp'] })
+    const honest = await RpcClient.connect(host, {
+      address: ADDRESS,
+      port: listening!.port,
+      transport: 'tcp',
+    })
+    const hostile = TcpConnection.connect(host.runtime, { address: ADDRESS, port: listening!.port })
     const end = new Promise(resolve => {
       hostile.onReadable = () => {}
       hostile.onClosed = resolve

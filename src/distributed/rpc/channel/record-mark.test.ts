@@ -7,7 +7,7 @@ import { allocb, dupmsg, esballoc, freemsg } from '../../../stack/streams/mblk/a
 import { Arena, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { blockCount } from '../../../stack/streams/mblk/message.ts'
-import { FOREIGN_PIECES, LOOSE_BYTES, markFragments, markRecord, RecordSplitter } from './record-mark.ts'
+import { FOREIGN_CHUNKS, LOOSE_BYTES, markFragments, markRecord, RecordSplitter } from './record-mark.ts'
 
 const arena = new Arena({ sizeBytes: 16 * 1024 * 1024, poison: true })
 
@@ -72,7 +72,7 @@ describe('rpc/channel/record-mark: RFC 5531 §11', () => {
       expect(splitter.next()).toBe(null)
       most = Math.max(most, arena.foreignInUse)
     }
-    expect(most).toBeLessThanOrEqual(FOREIGN_PIECES + 1)
+    expect(most).toBeLessThanOrEqual(FOREIGN_CHUNKS + 1)
     splitter.close()
   })
 
@@ -98,10 +98,10 @@ describe('rpc/channel/record-mark: RFC 5531 §11', () => {
             freemsg(marked)
           }
           const bytes = Uint8Array.from(stream)
-          const places = numbers.map(number => number % (bytes.length + 1)).sort((a, b) => a - b)
+          const endpoints = numbers.map(number => number % (bytes.length + 1)).sort((a, b) => a - b)
           const splitter = new RecordSplitter()
           const got: Uint8Array[] = []
-          for (const mp of byBlock ? blocksOf(bytes, places) : [chainOf(arena, bytes, places)]) {
+          for (const mp of byBlock ? blocksOf(bytes, endpoints) : [chainOf(arena, bytes, endpoints)]) {
             splitter.push(mp)
             got.push(...drain(splitter))
           }
@@ -115,8 +115,8 @@ describe('rpc/channel/record-mark: RFC 5531 §11', () => {
     )
   })
 
-  function blocksOf(bytes: Uint8Array, places: readonly number[]): Mblk[] {
-    const ends = [...places, bytes.length]
+  function blocksOf(bytes: Uint8Array, endpoints: readonly number[]): Mblk[] {
+    const ends = [...endpoints, bytes.length]
     return ends.map((end, at) => chainOf(arena, bytes.subarray(at === 0 ? 0 : ends[at - 1], end)))
   }
 })

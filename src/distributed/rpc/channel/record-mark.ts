@@ -31,7 +31,7 @@ export const LOOSE_BYTES_AMPLE = 4 * 1024 * 1024
  * Maximum small pieces that an unfinished record may keep in foreign (non-arena) memory, such as kernel socket buffers.
  * All connections share a limit on the number of foreign blocks, whatever their size.
  */
-export const FOREIGN_PIECES = 8
+export const FOREIGN_CHUNKS = 8
 
 /** Counter names for the faults that make a stream unreadable. The connection must then be closed. */
 export const RECORD_FAULTS = [
@@ -82,11 +82,11 @@ export class RecordSplitter {
   private recordFragments = 0
   private looseBytes = 0
   /**
-   * Bytes of the blocks that pieces were copied into; `foreignPieces` counts the small pieces of foreign memory that
+   * Bytes of the blocks that pieces were copied into; `foreignChunks` counts the small pieces of foreign memory that
    * were not copied.
    */
   private ownBytes = 0
-  private foreignPieces = 0
+  private foreignChunks = 0
   /** Whether the tail block was allocated here and has room after `wptr`. */
   private tailIsOurs = false
   private mark = 0
@@ -114,7 +114,7 @@ export class RecordSplitter {
       if (bp === null) return null
       if (bp.rptr === bp.wptr) this.dropBlock(bp)
       else if (this.fragmentLeft > 0) {
-        if (!this.takePiece(bp)) return this.fail('record-no-buffers')
+        if (!this.takeChunk(bp)) return this.fail('record-no-buffers')
         if (this.fragmentLeft === 0 && this.isLast) return this.complete()
       } else {
         if (!this.readMark(bp)) continue
@@ -176,11 +176,11 @@ export class RecordSplitter {
   }
 
   /** Moves the fragment bytes in the first input block to the record. @returns false if out of memory */
-  private takePiece(bp: Mblk): boolean {
+  private takeChunk(bp: Mblk): boolean {
     const have = bp.wptr - bp.rptr
     const part = Math.min(have, this.fragmentLeft)
     if (this.isLoose(bp, part)) {
-      if (!this.copyPiece(bp, part)) return false
+      if (!this.copyChunk(bp, part)) return false
     } else if (part < have) {
       const view = dupb(bp)
       if (view === null) return false
@@ -209,13 +209,13 @@ export class RecordSplitter {
     const blockBytes = sizeClass === null ? FRAME_BLOCK_BYTES : sizeClass.blockBytes
     if (part * LOOSE_RATIO > blockBytes) return false
     if (this.isLast && part === this.fragmentLeft) return false
-    if (sizeClass === null) return ++this.foreignPieces > FOREIGN_PIECES
+    if (sizeClass === null) return ++this.foreignChunks > FOREIGN_CHUNKS
     if (this.looseBytes + blockBytes > this.looseMax) return true
     this.looseBytes += blockBytes
     return false
   }
 
-  private copyPiece(bp: Mblk, part: number): boolean {
+  private copyChunk(bp: Mblk, part: number): boolean {
     const { arena } = bp.dblk
     while (part > 0) {
       if (!this.tailIsOurs || this.tail!.wptr === this.tail!.dblk.lim) {
@@ -260,7 +260,7 @@ export class RecordSplitter {
     this.recordFragments = 0
     this.looseBytes = 0
     this.ownBytes = 0
-    this.foreignPieces = 0
+    this.foreignChunks = 0
     this.tailIsOurs = false
     this.fragmentLeft = 0
     this.mark = 0

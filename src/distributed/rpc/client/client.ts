@@ -60,12 +60,12 @@ export class RpcClient implements RpcCaller {
     options: RpcClientOptions,
     isStream: boolean,
     lookedUp: LookedUp,
-    place: string,
+    endpoint: string,
   ) {
     const { runtime } = host
     const tracer = options.trace === undefined ? null : new ClientTracer(options.trace)
     this.host = host
-    this.place = place
+    this.place = endpoint
     this.runtime = runtime
     this.settings = clientSettings(options)
     this.engine = new ClientEngine(

@@ -28,7 +28,7 @@ import type { ClientConnection } from './connection.ts'
 import { ClientCore, FREE, SENT, WAITING } from './core.ts'
 import type { ClientSettings } from './options.ts'
 import { RpcClientSession } from './session.ts'
-import { keptOutside } from './waiting-message.ts'
+import { copyOutOfArena } from './waiting-message.ts'
 
 /** Retry delay when no block of memory is left, in µs: there is no notification when one is freed. */
 const NO_MEMORY_US = 5_000
@@ -228,7 +228,7 @@ export class ClientSender {
         return false
       }
       if (mp === call.message) call.message = null
-      else call.message = keptOutside(this.runtime.arena, call.message!)
+      else call.message = copyOutOfArena(this.runtime.arena, call.message!)
     } catch (error) {
       return channel === this.connection.channel && this.notSent(call, again, error)
     }

@@ -22,10 +22,10 @@ const sessionOf = (call: SeenCall): number | null =>
   call.credentials.flavor === AUTH_SHORT ? readSessionHandle(call.credentials.body)!.session : null
 
 function verifierOf(call: SeenCall): SessionCall {
-  const said = new SessionCall()
+  const messages = new SessionCall()
   expect(call.verifier.flavor).toBe(AUTH_SESSION)
-  expect(said.read(call.verifier.body)).toBe(true)
-  return said
+  expect(messages.read(call.verifier.body)).toBe(true)
+  return messages
 }
 
 /** A server that gives sessions 1, 2, 3, …, knows the last `known` of them, and holds what else it is sent. */

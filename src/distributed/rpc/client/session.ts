@@ -24,7 +24,7 @@ const TRUST_US = 30_000_000
 /** Like `TRUST_US`, for a session that no call has used yet. */
 const TRUST_UNUSED_US = 5_000_000
 /** Time after which a client that got no session asks again, in µs. The server may have been full, or replaced since. */
-const ASK_AGAIN_US = 30_000_000
+const RETRY_US = 30_000_000
 /** Longest deadline in ms, so that it cannot be mistaken for {@link NO_DEADLINE}. */
 const LONGEST_MS = 0xffff_fffe
 
@@ -43,7 +43,7 @@ export class RpcClientSession {
   /** When the server last replied under this session, in µs. */
   private repliedAt = 0
   /** When to ask again for a session that was denied, in µs. */
-  private askAgainAt = Number.POSITIVE_INFINITY
+  private retryAt = Number.POSITIVE_INFINITY
   private isUsed = false
   /** Whether the next request renews the current session. */
   private isRenewal = false
@@ -101,7 +101,7 @@ export class RpcClientSession {
     const handle = verifier?.flavor === AUTH_SHORT ? readSessionHandle(verifier.body) : null
     if (verifier === null || handle === null) {
       this.state = this.isRequired ? 'none' : 'without'
-      if (!this.isRequired) this.askAgainAt = now + ASK_AGAIN_US
+      if (!this.isRequired) this.retryAt = now + RETRY_US
       this.credentials = this.plain
       this.windowCalls = WINDOW_WITHOUT
       return
@@ -118,8 +118,8 @@ export class RpcClientSession {
 
   /** Called before each call. @param now - microseconds */
   askAgainIfDue(now: number): void {
-    if (now < this.askAgainAt) return
-    this.askAgainAt = Number.POSITIVE_INFINITY
+    if (now < this.retryAt) return
+    this.retryAt = Number.POSITIVE_INFINITY
     this.state = 'none'
   }
 

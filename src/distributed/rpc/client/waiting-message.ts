@@ -12,7 +12,7 @@ import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 const ROOMY = 50
 
 /** @param mp - consumed @returns `mp`, or a copy outside the arena if the arena is getting full */
-export function keptOutside(arena: Arena, mp: Mblk): Mblk {
+export function copyOutOfArena(arena: Arena, mp: Mblk): Mblk {
   if (mp.dblk.sizeClass === null || arena.fullness < ROOMY) return mp
   const size = messageBytes(mp)
   const bytes = new Uint8Array(size)

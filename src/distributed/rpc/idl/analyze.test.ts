@@ -10,7 +10,7 @@ function wrongs(text: string): string[] {
   return analyze([{ name: 'F.x', text }])
     .problems.filter(({ severity }) => severity === 'error')
     .map(problem => {
-      const { line, column } = locate(problem.place)
+      const { line, column } = locate(problem.span)
       return `${line}:${column} ${problem.message}`
     })
 }
@@ -107,7 +107,7 @@ struct s { WORD x<LEN>; opaque o[FROM_C]; };`
     expect(constantsOf(text)).toEqual({ LEN: 16n, FROM_C: 17n, W: 1n })
     expect(constantsOf(text, { WIDE: '1', LEVEL: '3' })['W']).toBe(2n)
     const { problems } = analyze([{ name: 'F.x', text: '# 40 "other.x"\nstruct s { foo x; };' }])
-    expect(locate(problems[0]!.place)).toMatchObject({ file: 'other.x', line: 40, column: 12 })
+    expect(locate(problems[0]!.span)).toMatchObject({ file: 'other.x', line: 40, column: 12 })
   })
 
   it('RFC 4506 §4.8: a quadruple is taken, with a warning of what will become of it', () => {
@@ -272,7 +272,7 @@ program Q { version Y { void A(void) = 1; } = 1; } = 5;`
     const { problems } = analyze([
       { name: 'F.x', text: 'struct s {\n\tint a\n\tfoo b;\n};\nconst = 3;\nenum e { A B };\n' },
     ])
-    expect(problems.map(({ place }) => locate(place).line)).toEqual([2, 5, 6, 3])
+    expect(problems.map(({ span }) => locate(span).line)).toEqual([2, 5, 6, 3])
     expect(formatProblem(problems[0]!)).toBe(
       'F.x:2:7: error: ";" is missing behind the field\n  \tint a\n  \t     ^',
     )

@@ -7,25 +7,25 @@ import type { SourceSpan } from './source.ts'
 
 export interface Identifier {
   readonly text: string
-  readonly place: SourceSpan
+  readonly span: SourceSpan
 }
 
 export type Expression =
-  | { readonly kind: 'number'; readonly value: bigint; readonly place: SourceSpan }
-  | { readonly kind: 'string'; readonly value: string; readonly place: SourceSpan }
-  | { readonly kind: 'name'; readonly name: string; readonly place: SourceSpan }
+  | { readonly kind: 'number'; readonly value: bigint; readonly span: SourceSpan }
+  | { readonly kind: 'string'; readonly value: string; readonly span: SourceSpan }
+  | { readonly kind: 'name'; readonly name: string; readonly span: SourceSpan }
   | {
       readonly kind: 'unary'
       readonly operator: string
       readonly operand: Expression
-      readonly place: SourceSpan
+      readonly span: SourceSpan
     }
   | {
       readonly kind: 'binary'
       readonly operator: string
       readonly left: Expression
       readonly right: Expression
-      readonly place: SourceSpan
+      readonly span: SourceSpan
     }
 
 /** Types that are a single value on the wire. `char` and `short` are encoded as an int of the same signedness. */
@@ -33,12 +33,12 @@ export type Primitive =
   'int' | 'unsigned int' | 'hyper' | 'unsigned hyper' | 'float' | 'double' | 'quadruple' | 'bool'
 
 export type TypeSyntax =
-  | { readonly kind: 'primitive'; readonly primitive: Primitive; readonly place: SourceSpan }
+  | { readonly kind: 'primitive'; readonly primitive: Primitive; readonly span: SourceSpan }
   | { readonly kind: 'named'; readonly name: Identifier }
-  | { readonly kind: 'opaque'; readonly place: SourceSpan }
-  | { readonly kind: 'string'; readonly place: SourceSpan }
-  | { readonly kind: 'void'; readonly place: SourceSpan }
-  | { readonly kind: 'inline'; readonly body: BodySyntax; readonly place: SourceSpan }
+  | { readonly kind: 'opaque'; readonly span: SourceSpan }
+  | { readonly kind: 'string'; readonly span: SourceSpan }
+  | { readonly kind: 'void'; readonly span: SourceSpan }
+  | { readonly kind: 'inline'; readonly body: BodySyntax; readonly span: SourceSpan }
 
 /** `T name`, `T *name`, `T name[N]`, `T name<N>`. */
 export type Shape = 'plain' | 'optional' | 'fixed' | 'variable'
@@ -66,7 +66,7 @@ export interface UnionArm {
   readonly isDefault: boolean
   /** `null` for `void`. */
   readonly declaration: Declaration | null
-  readonly place: SourceSpan
+  readonly span: SourceSpan
   readonly doc: string | null
 }
 

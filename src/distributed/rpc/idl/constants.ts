@@ -34,8 +34,8 @@ export class Constants {
       ['FALSE', 0n],
       ['TRUE', 1n],
     ] as const) {
-      const place = { file: { name: '', text: '', marks: [] }, offset: 0, length: 1 }
-      this.#entries.set(text, { name: { text, place }, compute: () => value, value, passedThrough: true })
+      const span = { file: { name: '', text: '', marks: [] }, offset: 0, length: 1 }
+      this.#entries.set(text, { name: { text, span }, compute: () => value, value, passedThrough: true })
     }
   }
 
@@ -84,7 +84,7 @@ export class Constants {
     if (there !== undefined && !there.passedThrough) {
       if (!passedThrough)
         this.#problems.error(
-          name.place,
+          name.span,
           `"${name.text}" is declared already`,
           'all constants and members of enums share one space of names',
         )
@@ -100,25 +100,25 @@ export class Constants {
     const entry = this.#entries.get(name)
     if (entry === undefined) return null
     if (entry.value === 'computing') {
-      if (entry.name.place.file.text !== '')
-        this.#report(entry.name.place, `the value of "${name}" is made of itself`)
+      if (entry.name.span.file.text !== '')
+        this.#report(entry.name.span, `the value of "${name}" is made of itself`)
       entry.value = null
     }
     if (entry.value === undefined) {
       entry.value = 'computing'
-      const value = ++this.#chain > MAX_CHAIN ? this.#tooLong(entry.name.place) : entry.compute()
+      const value = ++this.#chain > MAX_CHAIN ? this.#tooLong(entry.name.span) : entry.compute()
       this.#chain--
       entry.value = value
     }
     return entry.value === 'computing' ? null : entry.value
   }
 
-  #report(place: SourceSpan, message: string, hint: string | null = null): void {
-    if (!this.#isQuiet) this.#problems.error(place, message, hint)
+  #report(span: SourceSpan, message: string, hint: string | null = null): void {
+    if (!this.#isQuiet) this.#problems.error(span, message, hint)
   }
 
-  #tooLong(place: SourceSpan): null {
-    this.#report(place, `more than ${MAX_CHAIN} constants are made of each other`)
+  #tooLong(span: SourceSpan): null {
+    this.#report(span, `more than ${MAX_CHAIN} constants are made of each other`)
     return null
   }
 
@@ -127,11 +127,11 @@ export class Constants {
     const value = this.#evaluate(expression)
     if (value === null) return null
     if (typeof value === 'string') {
-      this.#report(expression.place, `${what} is a number, not a string`)
+      this.#report(expression.span, `${what} is a number, not a string`)
       return null
     }
     if (value >= min && value <= max) return Number(value)
-    this.#report(expression.place, `${what} cannot be ${value}`, `it is from ${min} to ${max}`)
+    this.#report(expression.span, `${what} cannot be ${value}`, `it is from ${min} to ${max}`)
     return null
   }
 
@@ -144,7 +144,7 @@ export class Constants {
         return [{ name: name.text, value: Number(value), doc }]
       const shown = typeof value === 'string' ? 'a string' : `${value}`
       this.#report(
-        name.place,
+        name.span,
         `"${name.text}" is ${shown}, out of the range of an enum`,
         `it is from ${-(2 ** 31)} to ${2 ** 31 - 1}`,
       )
@@ -158,7 +158,7 @@ export class Constants {
       case 'string':
         return expression.value
       case 'name':
-        return this.#named(expression.name, expression.place)
+        return this.#named(expression.name, expression.span)
       case 'unary':
         return this.#unary(expression)
       case 'binary':
@@ -166,34 +166,34 @@ export class Constants {
     }
   }
 
-  #named(name: string, place: SourceSpan): Value | null {
+  #named(name: string, span: SourceSpan): Value | null {
     if (this.#entries.has(name)) return this.valueOf(name)
     const near = this.#problems.isFull ? null : nearest(name, [...this.#entries.keys()])
     const hint =
       near === null
         ? `declare it by const, enum or #define, read its file by --with, or give its value: -D ${name}=1`
         : `"${near}" is one`
-    this.#report(place, `there is no constant "${name}"`, hint)
+    this.#report(span, `there is no constant "${name}"`, hint)
     return null
   }
 
-  #unary({ operator, operand, place }: Extract<Expression, { kind: 'unary' }>): Value | null {
+  #unary({ operator, operand, span }: Extract<Expression, { kind: 'unary' }>): Value | null {
     const value = this.#evaluate(operand)
     if (typeof value === 'bigint') return operator === '-' ? -value : operator === '~' ? ~value : value
-    if (value !== null) this.#report(place, `a string has no ${operator}`)
+    if (value !== null) this.#report(span, `a string has no ${operator}`)
     return null
   }
 
-  #binary({ operator, left, right, place }: Extract<Expression, { kind: 'binary' }>): Value | null {
+  #binary({ operator, left, right, span }: Extract<Expression, { kind: 'binary' }>): Value | null {
     const [a, b] = [this.#evaluate(left), this.#evaluate(right)]
     if (a === null || b === null) return null
     if (typeof a === 'string' || typeof b === 'string') {
-      this.#report(place, 'strings cannot be computed with')
+      this.#report(span, 'strings cannot be computed with')
       return null
     }
     const value = operate(operator, a, b)
     if (value !== null && value < LIMIT && value > -LIMIT) return value
-    this.#report(place, value === null ? 'this cannot be computed' : 'this number is beyond all that XDR has')
+    this.#report(span, value === null ? 'this cannot be computed' : 'this number is beyond all that XDR has')
     return null
   }
 }
@@ -237,6 +237,6 @@ function differByOne(a: string, b: string): boolean {
   let at = 0
   while (at < a.length && a[at] === b[at]) at++
   const [x, y] = [a.slice(at), b.slice(at)]
-  const changedPlaces = x.slice(2) === y.slice(2) && x[0] === y[1] && x[1] === y[0]
-  return changedPlaces || x.slice(1) === y.slice(1) || x.slice(1) === y || x === y.slice(1)
+  const areSwapped = x.slice(2) === y.slice(2) && x[0] === y[1] && x[1] === y[0]
+  return areSwapped || x.slice(1) === y.slice(1) || x.slice(1) === y || x === y.slice(1)
 }

@@ -35,7 +35,7 @@ export function statements(reader: TokenReader, one: () => void): void {
 export function parseDeclaration(reader: TokenReader, purpose: string, nesting = 0): Declaration {
   const doc = docBefore(reader.peek())
   const type = parseType(reader, purpose, nesting)
-  if (type.kind === 'void') return reader.fail(type.place, `${purpose} cannot be void`)
+  if (type.kind === 'void') return reader.fail(type.span, `${purpose} cannot be void`)
   const isOptional = reader.accept('*')
   const name = reader.name(purpose)
   return { type, name, ...shapeOf(reader, type, isOptional, name), doc }
@@ -62,14 +62,14 @@ function shapeOf(
   isOptional: boolean,
   name: Identifier | null,
 ): { shape: Shape; bound: Expression | null } {
-  const { place } = reader.peek()
+  const { span } = reader.peek()
   if (reader.is('[') || reader.is('<')) {
     const isFixed = reader.take().text === '['
     if (isOptional)
-      reader.fail(place, 'an array cannot be optional', 'typedef the array, and make that optional')
-    if (isFixed && type.kind === 'string') reader.fail(place, 'a string has no fixed length', 'write <N>')
+      reader.fail(span, 'an array cannot be optional', 'typedef the array, and make that optional')
+    if (isFixed && type.kind === 'string') reader.fail(span, 'a string has no fixed length', 'write <N>')
     if (isFixed && reader.is(']'))
-      reader.fail(place, 'the length of this array is missing', 'or write <> for any length')
+      reader.fail(span, 'the length of this array is missing', 'or write <> for any length')
     const bound = !isFixed && reader.is('>') ? null : parseExpression(reader)
     reader.expect(isFixed ? ']' : '>', 'behind the length')
     return { shape: isFixed ? 'fixed' : 'variable', bound }
@@ -77,7 +77,7 @@ function shapeOf(
   if (type.kind === 'opaque' || type.kind === 'string') {
     const what = name?.text ?? type.kind
     const hint = type.kind === 'string' ? `${what}<> or ${what}<N>` : `${what}[N], ${what}<> or ${what}<N>`
-    reader.fail(isOptional ? type.place : place, `this ${type.kind} has no length`, hint)
+    reader.fail(isOptional ? type.span : span, `this ${type.kind} has no length`, hint)
   }
   return { shape: isOptional ? 'optional' : 'plain', bound: null }
 }
@@ -85,15 +85,15 @@ function shapeOf(
 function parseType(reader: TokenReader, purpose: string, nesting: number): TypeSyntax {
   const primitive = parsePrimitive(reader)
   if (primitive !== null) return primitive
-  const { text, place, kind } = reader.peek()
+  const { text, span, kind } = reader.peek()
   if (kind !== 'identifier')
-    return reader.fail(place, `${purpose} begins with a type, not ${shown(reader.peek())}`)
+    return reader.fail(span, `${purpose} begins with a type, not ${shown(reader.peek())}`)
   switch (text) {
     case 'opaque':
     case 'string':
     case 'void':
       reader.take()
-      return { kind: text, place }
+      return { kind: text, span }
     case 'enum':
     case 'struct':
     case 'union':
@@ -105,12 +105,12 @@ function parseType(reader: TokenReader, purpose: string, nesting: number): TypeS
 
 /** Parses `struct name`, as in C, or an inline type definition (RFC 4506 §6.3). */
 function tagged(reader: TokenReader, kind: 'enum' | 'struct' | 'union', nesting: number): TypeSyntax {
-  const { place } = reader.take()
+  const { span } = reader.take()
   if (!reader.is('{') && !reader.is('switch'))
     return { kind: 'named', name: reader.name(`a type behind ${kind}`) }
   if (nesting > MAX_NESTING)
-    return reader.fail(place, 'types are nested too deeply', 'give the inner ones names')
-  return { kind: 'inline', body: parseBody(reader, kind, nesting + 1), place }
+    return reader.fail(span, 'types are nested too deeply', 'give the inner ones names')
+  return { kind: 'inline', body: parseBody(reader, kind, nesting + 1), span }
 }
 
 export function parseBody(
@@ -134,7 +134,7 @@ function enumBody(reader: TokenReader): BodySyntax {
     members.push({ name, value, doc: withDocBehind(doc, reader.peek()) })
   }
   reader.expect('}', 'behind the members')
-  if (members.length === 0) reader.fail(open.place, 'this enum has no members')
+  if (members.length === 0) reader.fail(open.span, 'this enum has no members')
   return { kind: 'enum', members }
 }
 
@@ -145,7 +145,7 @@ function structBody(reader: TokenReader, nesting: number): BodySyntax {
   statements(reader, () => fields.push(field(reader, nesting)))
   reader.expect('}', 'behind the fields')
   if (fields.length === 0 && reader.problems.errorCount === before)
-    reader.problems.error(open.place, 'this struct has no fields')
+    reader.problems.error(open.span, 'this struct has no fields')
   return { kind: 'struct', fields }
 }
 
@@ -166,12 +166,12 @@ function unionBody(reader: TokenReader, nesting: number): BodySyntax {
   statements(reader, () => arms.push(arm(reader, nesting)))
   reader.expect('}', 'behind the arms')
   if (arms.length === 0 && reader.problems.errorCount === before)
-    reader.problems.error(open.place, 'this union has no arms')
+    reader.problems.error(open.span, 'this union has no arms')
   return { kind: 'union', discriminant, arms }
 }
 
 function arm(reader: TokenReader, nesting: number): UnionArm {
-  const { place } = reader.peek()
+  const { span } = reader.peek()
   const doc = docBefore(reader.peek())
   const cases: Expression[] = []
   while (reader.accept('case')) {
@@ -181,7 +181,7 @@ function arm(reader: TokenReader, nesting: number): UnionArm {
   const isDefault = cases.length === 0
   if (isDefault) {
     if (!reader.accept('default'))
-      reader.fail(place, `an arm begins with case or default, not ${shown(reader.peek())}`)
+      reader.fail(span, `an arm begins with case or default, not ${shown(reader.peek())}`)
     reader.expect(':', 'behind default')
   }
   const isVoid = reader.accept('void')
@@ -191,5 +191,5 @@ function arm(reader: TokenReader, nesting: number): UnionArm {
   // The text of the arm's comments describes the arm, but their annotations are for its field.
   const tags = [...readTags(all).tags].map(tag => ` @${tag}`).join('')
   const declaration = parsed && { ...parsed, doc: (parsed.doc ?? '') + tags || null }
-  return { cases, isDefault, declaration, place, doc: all }
+  return { cases, isDefault, declaration, span, doc: all }
 }

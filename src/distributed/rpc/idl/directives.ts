@@ -76,12 +76,12 @@ export class Directives {
 
   define(line: SpecialLine): void {
     const match = DEFINE.exec(line.text)
-    const place = placeOf(line)
-    if (match === null) return this.#problems.error(place, '#define needs a name')
+    const span = spanOf(line)
+    if (match === null) return this.#problems.error(span, '#define needs a name')
     const [, before, name, bracket, text] = match
     if (bracket === '(') {
       const hint = 'interface files know constants; write the value where it is used'
-      return this.#problems.warn(place, `#define ${name}() takes arguments and is ignored`, hint)
+      return this.#problems.warn(span, `#define ${name}() takes arguments and is ignored`, hint)
     }
     const at = line.offset + 1 + before!.length
     this.#define({ name: name!, at, text: text!, file: line.file, doc: line.doc }, false)
@@ -96,8 +96,8 @@ export class Directives {
     const start = file.text.startsWith(name, macro.at) ? macro.at + name.length : 0
     const body = this.#tokensOf(file, start, start + macro.text.length, macro.text)
     if (body === null || body.length === 0) return
-    const place = { file, offset: macro.at, length: Math.max(1, start - macro.at) }
-    if (looksLikeValue(body)) this.constants.push({ name, place, body, doc, passedThrough })
+    const span = { file, offset: macro.at, length: Math.max(1, start - macro.at) }
+    if (looksLikeValue(body)) this.constants.push({ name, span, body, doc, passedThrough })
     else if (!passedThrough) this.#replacements.set(name, body)
   }
 
@@ -121,22 +121,18 @@ export class Directives {
   include(line: SpecialLine): void {
     const problems = this.#problems
     const match = /^\s*include\s*(?:"([^"]*)"|<([^>]*)>)/.exec(line.text)
-    const place = placeOf(line)
-    if (match === null) return problems.error(place, '#include needs a name in quotes')
+    const span = spanOf(line)
+    if (match === null) return problems.error(span, '#include needs a name in quotes')
     const name = match[1] ?? match[2]!
     // C headers are not read: the types that rpcgen takes from them are predeclared (netobj) or have to be declared.
     if (match[2] !== undefined || /\.h$/.test(name))
-      return problems.warn(place, `${name} is C's and is not read`, 'declare what is needed of it here')
+      return problems.warn(span, `${name} is C's and is not read`, 'declare what is needed of it here')
     if (this.#depth >= MAX_INCLUDE_DEPTH || this.#includedFiles >= MAX_INCLUDED_FILES)
-      return problems.error(
-        place,
-        'files include each other without end',
-        `at most ${MAX_INCLUDE_DEPTH} deep`,
-      )
+      return problems.error(span, 'files include each other without end', `at most ${MAX_INCLUDE_DEPTH} deep`)
     const found = this.#include(name, line.file.name)
     if (found === null)
       return problems.error(
-        place,
+        span,
         `${name} cannot be read`,
         'it is looked for beside this file, then in each --include DIR',
       )
@@ -159,12 +155,12 @@ function looksLikeValue(body: readonly Token[]): boolean {
   )
 }
 
-function placeOf({ file, offset, text }: SpecialLine): SourceSpan {
+function spanOf({ file, offset, text }: SpecialLine): SourceSpan {
   return { file, offset, length: 1 + text.length }
 }
 
 interface Branch {
-  readonly place: SourceSpan
+  readonly span: SourceSpan
   readonly outerActive: boolean
   active: boolean
   taken: boolean
@@ -201,7 +197,7 @@ class Conditions {
       case 'include':
         return this.#directives.include(line)
       case 'error':
-        return problems.error(placeOf(line), rest.trim() === '' ? '#error' : rest.trim())
+        return problems.error(spanOf(line), rest.trim() === '' ? '#error' : rest.trim())
       case '':
       case 'ident':
       case 'pragma':
@@ -211,7 +207,7 @@ class Conditions {
       default:
         if (word === 'line' || /^\d/.test(word))
           this.#lineMark(line, word === 'line' ? rest : `${word} ${rest}`)
-        else problems.warn(placeOf(line), `#${word} is not known and is ignored`)
+        else problems.warn(spanOf(line), `#${word} is not known and is ignored`)
     }
   }
 
@@ -244,7 +240,7 @@ class Conditions {
   #open(line: SpecialLine, holds: () => boolean): void {
     const outerActive = this.active
     const active = outerActive && holds()
-    this.#branches.push({ place: placeOf(line), outerActive, active, taken: active, hasElse: false })
+    this.#branches.push({ span: spanOf(line), outerActive, active, taken: active, hasElse: false })
   }
 
   #next(line: SpecialLine, isElse: boolean, holds: () => boolean): void {
@@ -259,19 +255,19 @@ class Conditions {
     const holds = this.#directives.holds(text)
     if (holds === null) {
       const hint = 'numbers, names, defined(NAME), and the operators of C are known'
-      this.#problems.error(placeOf(line), 'this condition cannot be read', hint)
+      this.#problems.error(spanOf(line), 'this condition cannot be read', hint)
     }
     return holds ?? false
   }
 
   #lonely(line: SpecialLine): void {
-    this.#problems.error(placeOf(line), `there is no #if that this belongs to`)
+    this.#problems.error(spanOf(line), `there is no #if that this belongs to`)
   }
 
   /** `# 12 "F.x"`: the next line is line 12 of F.x. */
   #lineMark(line: SpecialLine, text: string): void {
     const match = /^\s*(\d+)(?:\s+"([^"]*)")?/.exec(text)
-    if (match === null) return this.#problems.warn(placeOf(line), 'this line mark is ignored')
+    if (match === null) return this.#problems.warn(spanOf(line), 'this line mark is ignored')
     const end = this.#file.text.indexOf('\n', line.offset + 1)
     const name = match[2] ?? this.#file.marks.at(-1)?.name ?? this.#file.name
     this.#file.marks.push({
@@ -282,7 +278,7 @@ class Conditions {
   }
 
   end(): void {
-    for (const { place } of this.#branches) this.#problems.error(place, 'this has no #endif')
+    for (const { span } of this.#branches) this.#problems.error(span, 'this has no #endif')
   }
 }
 

@@ -21,17 +21,17 @@ export function emitTypes(from: IdlInterface, scope: FileScope): string[] {
 /** Sorts types so that the codecs a typedef or a union's discriminant needs at load time come first. */
 function inOrder(types: readonly NamedType[]): NamedType[] {
   const ordered = new Set<NamedType>()
-  const place = (type: NamedType): void => {
+  const emitInOrder = (type: NamedType): void => {
     if (ordered.has(type)) return
     if (type.body.kind === 'alias') within(type.body.type)
     if (type.body.kind === 'union') within(type.body.discriminant.type)
     ordered.add(type)
   }
   const within = (type: WireType): void => {
-    if (type.kind === 'named') place(type.type)
+    if (type.kind === 'named') emitInOrder(type.type)
     else if (type.kind === 'array' || type.kind === 'optional') within(type.of)
   }
-  for (const type of types) place(type)
+  for (const type of types) emitInOrder(type)
   return [...ordered]
 }
 

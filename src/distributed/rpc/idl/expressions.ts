@@ -14,50 +14,50 @@ export function parseExpression(reader: TokenReader, level = 0, nesting = 0): Ex
   if (operators === undefined) return unary(reader, nesting)
   let left = parseExpression(reader, level + 1, nesting)
   for (let terms = 0; operators.some(operator => reader.is(operator)); terms++) {
-    const { text, place } = reader.take()
+    const { text, span } = reader.take()
     // Evaluation recurses once per term.
-    if (terms > MAX_NESTING) reader.fail(place, 'this expression is too long')
+    if (terms > MAX_NESTING) reader.fail(span, 'this expression is too long')
     const right = parseExpression(reader, level + 1, nesting)
-    left = { kind: 'binary', operator: text, left, right, place: from(left.place, right.place) }
+    left = { kind: 'binary', operator: text, left, right, span: from(left.span, right.span) }
   }
   return left
 }
 
 function unary(reader: TokenReader, nesting: number): Expression {
   const token = reader.peek()
-  const { place } = token
-  if (nesting > MAX_NESTING) return reader.fail(place, 'this expression is nested too deeply')
+  const { span } = token
+  if (nesting > MAX_NESTING) return reader.fail(span, 'this expression is nested too deeply')
   if (reader.is('-') || reader.is('~') || reader.is('+')) {
     reader.take()
     const operand = unary(reader, nesting + 1)
-    return { kind: 'unary', operator: token.text, operand, place: from(place, operand.place) }
+    return { kind: 'unary', operator: token.text, operand, span: from(span, operand.span) }
   }
   if (reader.accept('(')) {
     const inner = parseExpression(reader, 0, nesting + 1)
     reader.expect(')', 'behind the expression')
     return inner
   }
-  if (token.kind === 'number') return { kind: 'number', value: numberOf(reader), place }
+  if (token.kind === 'number') return { kind: 'number', value: numberOf(reader), span }
   if (token.kind === 'string') {
     reader.take()
-    return { kind: 'string', value: token.text, place }
+    return { kind: 'string', value: token.text, span }
   }
   const { text } = reader.name('a constant')
-  return { kind: 'name', name: text, place }
+  return { kind: 'name', name: text, span }
 }
 
 function numberOf(reader: TokenReader): bigint {
-  const { text, place } = reader.take()
+  const { text, span } = reader.take()
   if (text.startsWith("'"))
-    return characterOf(text) ?? reader.fail(place, `${text} is not a character of ASCII`)
+    return characterOf(text) ?? reader.fail(span, `${text} is not a character of ASCII`)
   const digits = text.replace(/[uUlL]+$/, '')
-  if (digits.length > MAX_DIGITS) return reader.fail(place, 'no number of XDR is that long')
+  if (digits.length > MAX_DIGITS) return reader.fail(span, 'no number of XDR is that long')
   if (/^0[xX][0-9a-fA-F]+$/.test(digits) || /^(0|[1-9]\d*)$/.test(digits)) return BigInt(digits)
   if (/^0[0-7]+$/.test(digits)) return BigInt(`0o${digits.slice(1)}`)
   const hint = /^0\d/.test(digits)
     ? 'a number that begins with 0 is octal'
     : 'numbers are written 10, 0xa or 012'
-  return reader.fail(place, `${shown({ kind: 'number', text } as never)} is not a number`, hint)
+  return reader.fail(span, `${shown({ kind: 'number', text } as never)} is not a number`, hint)
 }
 
 const ESCAPES: Readonly<Record<string, number>> = { a: 7, b: 8, t: 9, n: 10, v: 11, f: 12, r: 13 }

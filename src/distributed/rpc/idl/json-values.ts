@@ -58,52 +58,52 @@ function severalArguments(json: unknown, count: number): readonly unknown[] {
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` with the path of the bad value */
-export function valueFromJson(type: WireType, json: unknown, place: string, depth = 0): unknown {
-  if (depth > DEPTH_MAX) wrong(place, `nested deeper than ${DEPTH_MAX}`)
+export function valueFromJson(type: WireType, json: unknown, location: string, depth = 0): unknown {
+  if (depth > DEPTH_MAX) wrong(location, `nested deeper than ${DEPTH_MAX}`)
   const real = behindNames(type)
   const list = listEntryOf(real)
   const inner = (of: WireType) => (one: unknown, at: number) =>
-    valueFromJson(of, one, `${place}[${at}]`, depth + 1)
-  if (list !== null) return array(json, place).map(inner({ kind: 'named', type: list }))
+    valueFromJson(of, one, `${location}[${at}]`, depth + 1)
+  if (list !== null) return array(json, location).map(inner({ kind: 'named', type: list }))
   switch (real.kind) {
     case 'void':
-      return json === undefined || json === null ? undefined : wrong(place, 'there is no value here')
+      return json === undefined || json === null ? undefined : wrong(location, 'there is no value here')
     case 'primitive':
-      return primitiveFromJson(real.primitive, json, place)
+      return primitiveFromJson(real.primitive, json, location)
     case 'string':
-      return typeof json === 'string' ? json : bad(place, json, 'a string')
+      return typeof json === 'string' ? json : bad(location, json, 'a string')
     case 'opaque':
-      return opaqueFromJson(real, json, place)
+      return opaqueFromJson(real, json, location)
     case 'array': {
-      const values = real.isFixed ? tuple(json, real.size!, place) : array(json, place)
+      const values = real.isFixed ? tuple(json, real.size!, location) : array(json, location)
       return values.map(inner(real.of))
     }
     case 'optional':
-      return json === null || json === undefined ? null : valueFromJson(real.of, json, place, depth + 1)
+      return json === null || json === undefined ? null : valueFromJson(real.of, json, location, depth + 1)
     case 'named':
-      return namedFromJson(real.type, json, place, depth)
+      return namedFromJson(real.type, json, location, depth)
   }
 }
 
-function namedFromJson(type: NamedType, json: unknown, place: string, depth: number): unknown {
+function namedFromJson(type: NamedType, json: unknown, location: string, depth: number): unknown {
   const { body, isListEntry } = type
   switch (body.kind) {
     case 'alias':
-      return valueFromJson(body.type, json, place, depth + 1)
+      return valueFromJson(body.type, json, location, depth + 1)
     case 'enum':
-      return enumFromJson(body.members, json, place)
+      return enumFromJson(body.members, json, location)
     case 'struct':
-      return fieldsFromJson(visibleFields(body.fields, isListEntry), json, place, depth)
+      return fieldsFromJson(visibleFields(body.fields, isListEntry), json, location, depth)
     case 'union': {
       const { discriminant } = body
-      const given = record(json, place)[discriminant.name]
-      const value = valueFromJson(discriminant.type, given, `${place}.${discriminant.name}`, depth + 1)
+      const given = record(json, location)[discriminant.name]
+      const value = valueFromJson(discriminant.type, given, `${location}.${discriminant.name}`, depth + 1)
       const arm = armOf(body, Number(value))
-      if (arm === null) bad(`${place}.${discriminant.name}`, given, `one of ${casesOf(body)}`)
+      if (arm === null) bad(`${location}.${discriminant.name}`, given, `one of ${casesOf(body)}`)
       return fieldsFromJson(
         arm.field === null ? [discriminant] : [discriminant, arm.field],
         json,
-        place,
+        location,
         depth,
       )
     }
@@ -117,56 +117,59 @@ function casesOf({ arms }: Union): string {
 function fieldsFromJson(
   fields: readonly IdlField[],
   json: unknown,
-  place: string,
+  location: string,
   depth: number,
 ): DynamicFields {
-  const given = record(json, place)
+  const given = record(json, location)
   const unknown = Object.keys(given).find(key => !fields.some(({ name }) => name === key))
   if (unknown !== undefined) {
     wrong(
-      `${place}.${unknown}`,
+      `${location}.${unknown}`,
       `there is no such field; there are ${fields.map(({ name }) => name).join(', ')}`,
     )
   }
   return Object.fromEntries(
-    fields.map(({ name, type }) => [name, valueFromJson(type, given[name], `${place}.${name}`, depth + 1)]),
+    fields.map(({ name, type }) => [
+      name,
+      valueFromJson(type, given[name], `${location}.${name}`, depth + 1),
+    ]),
   )
 }
 
-function primitiveFromJson(primitive: string, json: unknown, place: string): unknown {
+function primitiveFromJson(primitive: string, json: unknown, location: string): unknown {
   switch (primitive) {
     case 'bool':
-      return typeof json === 'boolean' ? json : bad(place, json, 'true or false')
+      return typeof json === 'boolean' ? json : bad(location, json, 'true or false')
     case 'hyper':
     case 'unsigned hyper': {
       const isDigits = typeof json === 'string' && /^-?[0-9]{1,20}$/.test(json)
       if (isDigits || Number.isSafeInteger(json)) return BigInt(json as string | number)
-      return bad(place, json, 'a string of decimal digits')
+      return bad(location, json, 'a string of decimal digits')
     }
     case 'float':
     case 'double': {
       const number = typeof json === 'string' ? NOT_FINITE.get(json) : json
-      return typeof number === 'number' ? number : bad(place, json, 'a number')
+      return typeof number === 'number' ? number : bad(location, json, 'a number')
     }
     default:
-      return Number.isInteger(json) ? json : bad(place, json, 'a whole number')
+      return Number.isInteger(json) ? json : bad(location, json, 'a whole number')
   }
 }
 
-function enumFromJson(members: readonly IdlEnumMember[], json: unknown, place: string): number {
+function enumFromJson(members: readonly IdlEnumMember[], json: unknown, location: string): number {
   const found = members.find(({ name, value }) => name === json || value === json)
-  return found?.value ?? bad(place, json, `one of ${members.map(({ name }) => name).join(', ')}`)
+  return found?.value ?? bad(location, json, `one of ${members.map(({ name }) => name).join(', ')}`)
 }
 
-function opaqueFromJson({ isFixed, size }: Opaque, json: unknown, place: string): Uint8Array {
+function opaqueFromJson({ isFixed, size }: Opaque, json: unknown, location: string): Uint8Array {
   const wanted = 'bytes, as "hex:00ff", "base64:AP8=" or "text:abc"'
   const match = typeof json === 'string' ? /^(hex|base64|text):(.*)$/s.exec(json) : null
-  if (match === null) bad(place, json, wanted)
+  if (match === null) bad(location, json, wanted)
   const [, form, text] = match as unknown as [string, string, string]
   const isWhole = form === 'text' || (form === 'hex' ? /^(?:[0-9a-fA-F]{2})*$/.test(text) : isBase64(text))
-  if (!isWhole) bad(place, json, wanted)
+  if (!isWhole) bad(location, json, wanted)
   const bytes = bytesOf(form, text)
-  if (isFixed && bytes.length !== size) wrong(place, `${bytes.length} bytes, must be ${size}`)
+  if (isFixed && bytes.length !== size) wrong(location, `${bytes.length} bytes, must be ${size}`)
   return bytes
 }
 
@@ -240,29 +243,29 @@ function opaqueToJson(bytes: Uint8Array): string {
   return `base64:${btoa(text)}`
 }
 
-function array(json: unknown, place: string): readonly unknown[] {
-  return Array.isArray(json) ? json : bad(place, json, 'an array')
+function array(json: unknown, location: string): readonly unknown[] {
+  return Array.isArray(json) ? json : bad(location, json, 'an array')
 }
 
-function tuple(json: unknown, size: number, place: string): readonly unknown[] {
-  const values = array(json, place)
-  return values.length === size ? values : wrong(place, `${values.length} elements, must be ${size}`)
+function tuple(json: unknown, size: number, location: string): readonly unknown[] {
+  const values = array(json, location)
+  return values.length === size ? values : wrong(location, `${values.length} elements, must be ${size}`)
 }
 
-function record(json: unknown, place: string): DynamicFields {
+function record(json: unknown, location: string): DynamicFields {
   const isRecord = typeof json === 'object' && json !== null && !Array.isArray(json)
-  return isRecord ? (json as DynamicFields) : bad(place, json, 'an object')
+  return isRecord ? (json as DynamicFields) : bad(location, json, 'an object')
 }
 
 /** Most characters of an invalid value that an error message shows. */
 const SHOWN = 40
 
-function bad(place: string, json: unknown, wanted: string): never {
-  if (json === undefined) return wrong(place, `missing, must be ${wanted}`)
+function bad(location: string, json: unknown, wanted: string): never {
+  if (json === undefined) return wrong(location, `missing, must be ${wanted}`)
   const text = JSON.stringify(json)
-  return wrong(place, `${text.length > SHOWN ? `${text.slice(0, SHOWN)}...` : text} is not ${wanted}`)
+  return wrong(location, `${text.length > SHOWN ? `${text.slice(0, SHOWN)}...` : text} is not ${wanted}`)
 }
 
-function wrong(place: string, text: string): never {
-  throw new StackError('ERR_BAD_ARGUMENT', `${place}: ${text}`)
+function wrong(location: string, text: string): never {
+  throw new StackError('ERR_BAD_ARGUMENT', `${location}: ${text}`)
 }

@@ -36,7 +36,7 @@ class Lexing {
   push(token: Token, depth = 0): void {
     if (this.tokens.length >= MAX_TOKENS) {
       if (this.tokens.length === MAX_TOKENS) {
-        this.problems.error(token.place, 'this is too long', `at most ${MAX_TOKENS} words are read`)
+        this.problems.error(token.span, 'this is too long', `at most ${MAX_TOKENS} words are read`)
         this.tokens.push({ ...token, kind: 'end' })
       }
       return
@@ -48,9 +48,9 @@ class Lexing {
       return
     }
     // The tokens of a macro's expansion get the position of the macro's name.
-    const { place, line } = token
+    const { span, line } = token
     body.forEach((part, at) => {
-      this.push({ ...part, place, line, comments: at === 0 ? token.comments : [] }, depth + 1)
+      this.push({ ...part, span, line, comments: at === 0 ? token.comments : [] }, depth + 1)
     })
   }
 }
@@ -60,8 +60,8 @@ export function tokenize(files: readonly SourceFile[], problems: Problems, optio
   const lexing = new Lexing(problems, options)
   for (const file of files) lexFile(lexing, file)
   const last = files.at(-1)!
-  const place = { file: last, offset: last.text.length, length: 1 }
-  lexing.tokens.push({ kind: 'end', text: '', place, line: 0, comments: lexing.trailing })
+  const span = { file: last, offset: last.text.length, length: 1 }
+  lexing.tokens.push({ kind: 'end', text: '', span, line: 0, comments: lexing.trailing })
   return { tokens: lexing.tokens, constants: lexing.directives.constants }
 }
 

@@ -32,7 +32,7 @@ export interface IdlField {
   readonly name: string
   readonly type: WireType
   readonly doc: string | null
-  readonly place: SourceSpan
+  readonly span: SourceSpan
 }
 
 export interface IdlEnumMember {
@@ -59,7 +59,7 @@ export type TypeBody =
 export interface NamedType {
   readonly name: string
   readonly doc: string | null
-  readonly place: SourceSpan
+  readonly span: SourceSpan
   /** Whether C programs get the type from their headers; if so, it is emitted only if used. */
   readonly isPredeclared: boolean
   /** Set once, when all names are known. */

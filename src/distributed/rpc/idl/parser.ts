@@ -24,8 +24,8 @@ export function parseInterface(tokens: readonly Token[], problems: Problems): De
     })
     if (!reader.is('}')) continue
     // A syntax error inside braces leaves their `}` unread. Report this `}` as unmatched only if there was no error.
-    const { place } = reader.take()
-    if (problems.errorCount === before) problems.error(place, 'this closes nothing')
+    const { span } = reader.take()
+    if (problems.errorCount === before) problems.error(span, 'this closes nothing')
     if (reader.is(';') || reader.is('=')) reader.skipStatement()
   }
   return definitions
@@ -33,8 +33,8 @@ export function parseInterface(tokens: readonly Token[], problems: Problems): De
 
 /** `#define NAME expression`, as a definition. */
 export function parseMacro(macro: MacroConstant, problems: Problems): Definition | null {
-  const { name, place, passedThrough, doc } = macro
-  const end: Token = { kind: 'end', text: '', place, line: -1, comments: [] }
+  const { name, span, passedThrough, doc } = macro
+  const end: Token = { kind: 'end', text: '', span, line: -1, comments: [] }
   // Text passed through to C need not be valid in the interface language.
   const quiet = passedThrough ? ({ error: () => {} } as unknown as Problems) : problems
   const reader = new TokenReader([...macro.body, end], quiet)
@@ -42,8 +42,8 @@ export function parseMacro(macro: MacroConstant, problems: Problems): Definition
   statements(reader, () => {
     const value = parseExpression(reader)
     if (!reader.isAtEnd)
-      reader.fail(reader.peek().place, `the value of ${name} ends before ${shown(reader.peek())}`)
-    definition = { kind: 'const', name: { text: name, place }, value, doc, passedThrough, isMacro: true }
+      reader.fail(reader.peek().span, `the value of ${name} ends before ${shown(reader.peek())}`)
+    definition = { kind: 'const', name: { text: name, span }, value, doc, passedThrough, isMacro: true }
   })
   return definition
 }
@@ -65,7 +65,7 @@ function definition(reader: TokenReader): Definition | null {
     default:
       if (reader.accept(';')) return null
       return reader.fail(
-        first.place,
+        first.span,
         `no definition begins with ${shown(first)}`,
         'const, typedef, enum, struct, union or program is expected',
       )
@@ -120,7 +120,7 @@ function version(reader: TokenReader): Version {
   const doc = docBefore(reader.peek())
   if (!reader.accept('version'))
     reader.fail(
-      reader.peek().place,
+      reader.peek().span,
       `a program is made of versions, not ${shown(reader.peek())}`,
       'version NAME { ... } = 1;',
     )
@@ -155,6 +155,6 @@ function parseParameters(reader: TokenReader): Procedure['parameters'] {
   const nothing = parameters.find(({ type }) => type.kind === 'void')
   if (nothing === undefined) return parameters
   if (parameters.length > 1 && nothing.type.kind === 'void')
-    reader.fail(nothing.type.place, 'void is not an argument beside others')
+    reader.fail(nothing.type.span, 'void is not an argument beside others')
   return []
 }

@@ -17,7 +17,7 @@ export function resolvePrograms(definitions: readonly Definition[], resolver: Id
   for (const { name, number, versions, doc } of found) {
     const value = resolver.constants.number(number, 'a program number', 0n, MAX_SIZE)
     if (versions.length === 0 && resolver.problems.errorCount === 0)
-      resolver.problems.error(name.place, `"${name.text}" has no version`)
+      resolver.problems.error(name.span, `"${name.text}" has no version`)
     const taken = numbers.get(value ?? -1) ?? new Numbers(resolver, 'a version number')
     const resolved = resolveVersions(versions, resolver, taken)
     if (value === null) continue
@@ -26,13 +26,13 @@ export function resolvePrograms(definitions: readonly Definition[], resolver: Id
     if (first === undefined)
       programs.set(name.text, { name: name.text, number: value, versions: resolved, doc })
     else if (first.number === value) first.versions.push(...resolved)
-    else resolver.problems.error(name.place, `there is a program "${name.text}" already`)
+    else resolver.problems.error(name.span, `there is a program "${name.text}" already`)
   }
   return [...programs.values()]
 }
 
-function named({ text, place }: Identifier): { name: string; place: Identifier['place'] } {
-  return { name: text, place }
+function named({ text, span }: Identifier): { name: string; span: Identifier['span'] } {
+  return { name: text, span }
 }
 
 function resolveVersions(
@@ -81,9 +81,9 @@ function resolveProcedures(procedures: readonly Procedure[], resolver: IdlResolv
 function resolveParameters({ parameters, name, doc }: Procedure, resolver: IdlResolver): IdlField[] {
   const fields = parameters.map((parameter, at) => {
     const type = resolver.type({ ...parameter, doc }, name.text)
-    const place = parameter.name?.place ?? name.place
+    const span = parameter.name?.span ?? name.span
     const own = parameters.length === 1 ? 'argument' : `argument${at + 1}`
-    return { name: parameter.name?.text ?? own, type, doc: null, place }
+    return { name: parameter.name?.text ?? own, type, doc: null, span }
   })
   resolver.distinct(fields, 'argument')
   return fields
@@ -104,7 +104,7 @@ class Numbers {
     const value = this.#resolver.constants.number(expression, this.#what, 0n, MAX_SIZE)
     if (value === null) return null
     if (this.#seen.has(value)) {
-      this.#resolver.problems.error(expression.place, `${this.#what} ${value} is there already`)
+      this.#resolver.problems.error(expression.span, `${this.#what} ${value} is there already`)
       return null
     }
     this.#seen.add(value)

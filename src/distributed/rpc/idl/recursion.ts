@@ -14,14 +14,14 @@ const MAX_DEPTH = 1_000
 
 export function checkRecursion(types: readonly NamedType[], problems: Problems): void {
   const tooDeep = (type: NamedType): void =>
-    problems.error(type.place, `more than ${MAX_DEPTH} types are made of each other`)
+    problems.error(type.span, `more than ${MAX_DEPTH} types are made of each other`)
   const isSize = (body: TypeBody) => typesIn(body).flatMap(heldDirectly)
   reportCycles(
     types,
     isSize,
     (type, path) => {
       const hint = `make one of them a pointer (*) or an array (<>): ${path}`
-      problems.error(type.place, `"${type.name}" holds itself, so it has no end`, hint)
+      problems.error(type.span, `"${type.name}" holds itself, so it has no end`, hint)
     },
     tooDeep,
   )
@@ -34,7 +34,7 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
     byAlias,
     (type, path) => {
       problems.error(
-        type.place,
+        type.span,
         `the typedef "${type.name}" is made of itself`,
         `put a struct between: ${path}`,
       )
@@ -87,16 +87,16 @@ function reportCycles(
 /** A struct is a list entry if its last field points to the next one, and it is never used on its own. */
 export function markLists(types: readonly NamedType[], programs: readonly IdlProgram[]): void {
   const heldAlone = new Set<NamedType>()
-  const look = (type: WireType): void => {
+  const visit = (type: WireType): void => {
     if (type.kind === 'named') heldAlone.add(type.type)
-    if (type.kind === 'array') look(type.of)
-    if (type.kind === 'optional' && type.of.kind !== 'named') look(type.of)
+    if (type.kind === 'array') visit(type.of)
+    if (type.kind === 'optional' && type.of.kind !== 'named') visit(type.of)
   }
-  for (const { body } of types) for (const part of typesIn(body)) look(part)
+  for (const { body } of types) for (const part of typesIn(body)) visit(part)
   for (const { versions } of programs)
     for (const { procedures } of versions)
       for (const { parameters, result } of procedures)
-        [...parameters.map(({ type }) => type), result].forEach(look)
+        [...parameters.map(({ type }) => type), result].forEach(visit)
   for (const type of types) {
     const last = type.body.kind === 'struct' && type.body.fields.length > 1 ? type.body.fields.at(-1)! : null
     if (last === null || heldAlone.has(type)) continue

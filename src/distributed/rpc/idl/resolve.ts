@@ -101,7 +101,7 @@ export class IdlResolver {
     const there = this.types.get(name.text)
     if (there !== undefined && !there.isPredeclared) {
       this.problems.error(
-        name.place,
+        name.span,
         `the type "${name.text}" is declared already`,
         'structs, unions, enums and typedefs share one space of names',
       )
@@ -110,7 +110,7 @@ export class IdlResolver {
     const type: NamedType = {
       name: name.text,
       doc,
-      place: name.place,
+      span: name.span,
       isPredeclared,
       body: { kind: 'enum', members: [] },
       isListEntry: false,
@@ -146,13 +146,13 @@ export class IdlResolver {
   field(declaration: Declaration, owner: string): IdlField {
     const name = declaration.name!
     const { doc } = readTags(declaration.doc)
-    return { name: name.text, type: this.type(declaration, owner), doc, place: name.place }
+    return { name: name.text, type: this.type(declaration, owner), doc, span: name.span }
   }
 
-  distinct(named: readonly { readonly name: string; readonly place: SourceSpan }[], what: string): void {
+  distinct(named: readonly { readonly name: string; readonly span: SourceSpan }[], what: string): void {
     const seen = new Set<string>()
-    for (const { name, place } of named) {
-      if (seen.has(name)) this.problems.error(place, `there is a ${what} "${name}" already`)
+    for (const { name, span } of named) {
+      if (seen.has(name)) this.problems.error(span, `there is a ${what} "${name}" already`)
       seen.add(name)
     }
   }
@@ -180,8 +180,7 @@ export class IdlResolver {
     if (type.kind === 'primitive') return { kind: 'primitive', primitive: type.primitive, style }
     if (type.kind === 'named') return this.#lookUp(type.name)
     // An inline type with no name of its own, such as the element of a typedef's array.
-    const name =
-      declared === null ? { text: `${owner}_value`, place: type.place } : inlineName(owner, declared)
+    const name = declared === null ? { text: `${owner}_value`, span: type.span } : inlineName(owner, declared)
     if (!this.types.has(name.text)) {
       this.#declareBody(name, type.body, null)
       const added = this.types.get(name.text)!
@@ -197,7 +196,7 @@ export class IdlResolver {
     const near = this.problems.isFull ? null : nearest(name.text, [...this.types.keys()])
     const hint =
       near === null ? 'declare it, or read the file that does by --with FILE.x' : `"${near}" is one`
-    this.problems.error(name.place, `there is no type "${name.text}"`, hint)
+    this.problems.error(name.span, `there is no type "${name.text}"`, hint)
     return { kind: 'void' }
   }
 
@@ -218,5 +217,5 @@ function isSameLiteral(a: Expression, b: Expression): boolean {
 }
 
 function inlineName(owner: string, field: Identifier): Identifier {
-  return { text: `${owner}_${field.text}`, place: field.place }
+  return { text: `${owner}_${field.text}`, span: field.span }
 }

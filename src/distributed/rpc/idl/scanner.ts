@@ -113,11 +113,11 @@ export class Scanner {
   }
 
   #token(kind: TokenKind, text: string, start: number): Token {
-    const place = { file: this.#file, offset: start, length: this.#at - start }
+    const span = { file: this.#file, offset: start, length: this.#at - start }
     const comments = this.#comments
     this.#comments = []
     this.#lineOfLast = this.#line
-    return { kind, text, place, line: this.#line, comments }
+    return { kind, text, span, line: this.#line, comments }
   }
 
   /**

@@ -31,7 +31,7 @@ export interface Problem {
   readonly message: string
   /** A suggested fix. */
   readonly hint: string | null
-  readonly place: SourceSpan
+  readonly span: SourceSpan
 }
 
 /** A position for display: line and column count from 1, and a tab is one column. */
@@ -67,13 +67,13 @@ function countLines(text: string, from: number, to: number): number {
 const SHOWN_COLUMNS = 100
 
 /** Formats a problem: `F.x:3:5: error: ...`, the source line, a caret under the position, and the hint. */
-export function formatProblem({ severity, message, hint, place }: Problem): string {
-  const { file, line, column, text } = locate(place)
+export function formatProblem({ severity, message, hint, span }: Problem): string {
+  const { file, line, column, text } = locate(span)
   const skipped = column > SHOWN_COLUMNS ? column - SHOWN_COLUMNS / 2 : 0
   const shown = text.slice(skipped, skipped + SHOWN_COLUMNS)
   // Keep tabs, so that the caret lines up with the character in a terminal.
   const indent = shown.slice(0, column - 1 - skipped).replace(/[^\t]/g, ' ')
-  const tail = '~'.repeat(Math.max(0, Math.min(place.length, shown.length - indent.length) - 1))
+  const tail = '~'.repeat(Math.max(0, Math.min(span.length, shown.length - indent.length) - 1))
   const lines = [`${file}:${line}:${column}: ${severity}: ${message}`, `  ${shown}`, `  ${indent}^${tail}`]
   if (hint !== null) lines.push(`  hint: ${hint}`)
   return lines.join('\n')
@@ -87,15 +87,15 @@ export class Problems {
   readonly list: Problem[] = []
   #errors = 0
 
-  error(place: SourceSpan, message: string, hint: string | null = null): void {
+  error(span: SourceSpan, message: string, hint: string | null = null): void {
     this.#errors++
     if (this.#errors > MAX_ERRORS) return
-    this.list.push({ severity: 'error', message, hint, place })
+    this.list.push({ severity: 'error', message, hint, span })
   }
 
-  warn(place: SourceSpan, message: string, hint: string | null = null): void {
+  warn(span: SourceSpan, message: string, hint: string | null = null): void {
     if (this.list.length >= 2 * MAX_ERRORS) return
-    this.list.push({ severity: 'warning', message, hint, place })
+    this.list.push({ severity: 'warning', message, hint, span })
   }
 
   /** True once no more errors are reported, so that work which only improves a message can be skipped. */

@@ -50,32 +50,32 @@ export class TokenReader {
     // If a token is missing at the end of a line, report it there, not at the start of the next line.
     const before = this.#tokens[this.#at - 1]
     const next = this.peek()
-    const atEnd = before !== undefined && before.line !== next.line && before.place.file === next.place.file
-    const place = atEnd
-      ? { file: before.place.file, offset: before.place.offset + before.place.length, length: 1 }
-      : next.place
+    const atEnd = before !== undefined && before.line !== next.line && before.span.file === next.span.file
+    const span = atEnd
+      ? { file: before.span.file, offset: before.span.offset + before.span.length, length: 1 }
+      : next.span
     // If only the `;` is missing, report it and keep the statement.
     if (atEnd && text === ';') {
-      this.problems.error(place, `";" is missing ${purpose}`)
+      this.problems.error(span, `";" is missing ${purpose}`)
       return next
     }
-    return this.fail(place, `"${text}" is missing ${purpose}`, atEnd ? null : `${shown(next)} stands here`)
+    return this.fail(span, `"${text}" is missing ${purpose}`, atEnd ? null : `${shown(next)} stands here`)
   }
 
   name(purpose: string): Identifier {
     const token = this.peek()
     if (token.kind !== 'identifier')
-      return this.fail(token.place, `${purpose} needs a name, not ${shown(token)}`)
+      return this.fail(token.span, `${purpose} needs a name, not ${shown(token)}`)
     if (KEYWORDS.has(token.text)) {
       const hint = 'words of the language cannot be names'
-      return this.fail(token.place, `${purpose} cannot be called "${token.text}"`, hint)
+      return this.fail(token.span, `${purpose} cannot be called "${token.text}"`, hint)
     }
     this.take()
-    return { text: token.text, place: token.place }
+    return { text: token.text, span: token.span }
   }
 
-  fail(place: SourceSpan, message: string, hint: string | null = null): never {
-    this.problems.error(place, message, hint)
+  fail(span: SourceSpan, message: string, hint: string | null = null): never {
+    this.problems.error(span, message, hint)
     throw new ParseFailure()
   }
 

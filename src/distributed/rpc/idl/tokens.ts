@@ -17,7 +17,7 @@ export interface Token {
   readonly kind: TokenKind
   /** The token's source text; for a string, without the quotes. */
   readonly text: string
-  readonly place: SourceSpan
+  readonly span: SourceSpan
   readonly line: number
   /** The comments between the previous token and this one. */
   readonly comments: readonly Comment[]
@@ -26,7 +26,7 @@ export interface Token {
 /** A `#define` that names a constant. */
 export interface MacroConstant {
   readonly name: string
-  readonly place: SourceSpan
+  readonly span: SourceSpan
   /** An expression, or one string. */
   readonly body: readonly Token[]
   readonly doc: string | null

@@ -37,30 +37,30 @@ const INTEGER_WORDS = new Set(['unsigned', 'signed', 'int', 'long', 'short', 'ch
 
 /** Parses `unsigned`, `long int`, `unsigned hyper`, `u_int`, ...; returns `null` if no such type comes next. */
 export function parsePrimitive(reader: TokenReader): TypeSyntax | null {
-  const { text, place, kind } = reader.peek()
+  const { text, span, kind } = reader.peek()
   if (kind !== 'identifier') return null
-  if (INTEGER_WORDS.has(text)) return { kind: 'primitive', primitive: integer(reader), place }
+  if (INTEGER_WORDS.has(text)) return { kind: 'primitive', primitive: integer(reader), span }
   if (!Object.hasOwn(NAMED, text)) return null
   reader.take()
   if (text === 'quadruple')
     reader.problems.warn(
-      place,
+      span,
       'no JavaScript value holds a quadruple: a message with one is refused when it is sent or received',
       'opaque[16] takes its bytes as they are',
     )
-  return { kind: 'primitive', primitive: NAMED[text]!, place }
+  return { kind: 'primitive', primitive: NAMED[text]!, span }
 }
 
 /** `long` is 32 bits, as in C when ONC RPC was made; `long long` is a hyper. */
 function integer(reader: TokenReader): Primitive {
   const words: string[] = []
-  const { place } = reader.peek()
+  const { span } = reader.peek()
   while (reader.peek().kind === 'identifier' && INTEGER_WORDS.has(reader.peek().text))
     words.push(reader.take().text)
   const isUnsigned = words.includes('unsigned')
   const isHyper = words.includes('hyper') || words.filter(word => word === 'long').length > 1
   if (words.length > 4 || (isUnsigned && words.includes('signed')))
-    reader.fail(place, `"${words.join(' ')}" is not a type`)
+    reader.fail(span, `"${words.join(' ')}" is not a type`)
   if (isHyper) return isUnsigned ? 'unsigned hyper' : 'hyper'
   return isUnsigned ? 'unsigned int' : 'int'
 }

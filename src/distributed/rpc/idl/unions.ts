@@ -29,10 +29,7 @@ export function resolveUnion(
   const discriminant = resolver.field(body.discriminant, owner)
   const range = rangeOf(discriminant)
   if (range === null)
-    resolver.problems.error(
-      discriminant.place,
-      'a discriminant is an int, an unsigned int, a bool or an enum',
-    )
+    resolver.problems.error(discriminant.span, 'a discriminant is an int, an unsigned int, a bool or an enum')
   const arms = body.arms.map(arm => resolveArm(arm, owner, resolver, range ?? INT))
   checkCases(body.arms, arms, resolver)
   return { kind: 'union', discriminant, arms: besides(discriminant, arms) }
@@ -56,7 +53,7 @@ function resolveArm(arm: UnionArm, owner: string, resolver: Surroundings, range:
     const value = resolver.constants.number(expression, 'a case', range.min, range.max)
     if (value === null) return []
     if (range.members !== null && !range.members.has(value))
-      resolver.problems.error(expression.place, `the enum of the discriminant has no ${value}`)
+      resolver.problems.error(expression.span, `the enum of the discriminant has no ${value}`)
     return [{ value, name: expression.kind === 'name' ? expression.name : null }]
   })
   const field = arm.declaration === null ? null : resolver.field(arm.declaration, owner)
@@ -83,11 +80,11 @@ function checkCases(
   const seen = new Set<number>()
   let defaults = 0
   arms.forEach((arm, at) => {
-    const { place, cases } = written[at]!
-    if (arm.isDefault && ++defaults > 1) resolver.problems.error(place, 'there is a default already')
+    const { span, cases } = written[at]!
+    if (arm.isDefault && ++defaults > 1) resolver.problems.error(span, 'there is a default already')
     arm.cases.forEach(({ value }, index) => {
       if (seen.has(value))
-        resolver.problems.error(cases[index]?.place ?? place, `there is an arm for ${value} already`)
+        resolver.problems.error(cases[index]?.span ?? span, `there is an arm for ${value} already`)
       seen.add(value)
     })
   })

@@ -21,11 +21,11 @@ describe('rpc/rpcbind/registration: an onTrouble that throws', () => {
       },
     }
     const server = { services: [{ program: 1, version: 1 }] }
-    const places = [{ transport: 'tcp', address: '127.0.0.1', port: 5 }] as const
+    const endpoints = [{ transport: 'tcp', address: '127.0.0.1', port: 5 }] as const
     const onTrouble = (): never => {
       throw new Error('of the program')
     }
-    const registration = await RpcRegistration.start(test.runtime, target, server, places, { onTrouble })
+    const registration = await RpcRegistration.start(test.runtime, target, server, endpoints, { onTrouble })
     const pass = async (): Promise<void> => {
       test.advance(seconds(21))
       for (let i = 0; i < 20; i++) await Promise.resolve()

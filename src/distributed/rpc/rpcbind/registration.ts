@@ -57,13 +57,13 @@ const RENEWALS = 3
 /** Returns a server's entries, one per version and transport. `::` also accepts IPv4, so it yields two entries. */
 export function entriesOf(
   { services }: RegisteredServer,
-  places: readonly RpcListening[],
+  listening: readonly RpcListening[],
   address?: string,
 ): RegistrationEntry[] {
-  return places.flatMap(place =>
-    addressesOf(address ?? place.address).flatMap(one => {
-      const netid = netidOf(place.transport, one.family).name
-      const universal = formatUniversal({ address: one, port: place.port })
+  return listening.flatMap(listening =>
+    addressesOf(address ?? listening.address).flatMap(one => {
+      const netid = netidOf(listening.transport, one.family).name
+      const universal = formatUniversal({ address: one, port: listening.port })
       return services.map(({ program, version }) => ({ program, version, netid, address: universal }))
     }),
   )

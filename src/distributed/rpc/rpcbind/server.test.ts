@@ -102,8 +102,10 @@ describe.each(['127.0.0.1', '::1'])('rpc/rpcbind over the stack, asked at %s', a
     'a server registers, a client binds to it by its program, over %s',
     async transport => {
       const server = later(new RpcServer(host)).add(service)
-      const places = await server.listen({ port: 0 })
-      const registration = later(await RpcRegistration.start(host.runtime, ask(address, 0), server, places))
+      const listening = await server.listen({ port: 0 })
+      const registration = later(
+        await RpcRegistration.start(host.runtime, ask(address, 0), server, listening),
+      )
       expect(registration.entries.map(({ netid }) => netid)).toEqual(['tcp6', 'tcp', 'udp6', 'udp'])
       const lookup = rpcbindLookup(host, { address })
       const client = later(
@@ -130,8 +132,8 @@ describe('rpc/rpcbind/registration', () => {
 
   it('an entry of a server that lives is renewed: that of one that died goes', async () => {
     const server = later(new RpcServer(host)).add(service)
-    const places = await server.listen({ port: 0 })
-    const registration = await RpcRegistration.start(host.runtime, rpcbind.here, server, places)
+    const listening = await server.listen({ port: 0 })
+    const registration = await RpcRegistration.start(host.runtime, rpcbind.here, server, listening)
     await pass(200)
     expect(await isThere()).toBe(true)
     expect(rpcbind.counters['renewed']).toBeGreaterThan(20)
@@ -144,10 +146,10 @@ describe('rpc/rpcbind/registration', () => {
 
   it('a restart of rpcbind is mended by the next renewal', async () => {
     const server = later(new RpcServer(host)).add(service)
-    const places = await server.listen({ port: 0 })
+    const listening = await server.listen({ port: 0 })
     const troubles: string[] = []
     later(
-      await RpcRegistration.start(host.runtime, ask('127.0.0.1', 0), server, places, {
+      await RpcRegistration.start(host.runtime, ask('127.0.0.1', 0), server, listening, {
         onTrouble: error => troubles.push(error.code),
       }),
     )
@@ -160,13 +162,13 @@ describe('rpc/rpcbind/registration', () => {
 
   it('the port of an earlier life is replaced; the entry of somebody else is not', async () => {
     const server = later(new RpcServer(host)).add(service)
-    const places = await server.listen({ port: 0 })
+    const listening = await server.listen({ port: 0 })
     await rpcbind.here.set({ program: PROGRAM, version: 1, netid: 'udp', address: '0.0.0.0.3.232' }, null)
-    const registration = await RpcRegistration.start(host.runtime, rpcbind.here, server, places)
-    expect((await ask().find(PROGRAM, 1, 'udp'))?.port).toBe(places[0]!.port)
+    const registration = await RpcRegistration.start(host.runtime, rpcbind.here, server, listening)
+    expect((await ask().find(PROGRAM, 1, 'udp'))?.port).toBe(listening[0]!.port)
     await registration.close()
     await rpcbind.here.set({ program: PROGRAM, version: 1, netid: 'udp', address: '0.0.0.0.3.232' }, null)
-    const foreign = RpcRegistration.start(host.runtime, ask('127.0.0.1', 1_000), server, places)
+    const foreign = RpcRegistration.start(host.runtime, ask('127.0.0.1', 1_000), server, listening)
     await expect(foreign).rejects.toMatchObject({ code: 'ERR_BUSY' })
     // What it had made by then is gone again.
     const left = (await ask().dump()).entries.filter(({ program }) => program === PROGRAM)
@@ -175,9 +177,9 @@ describe('rpc/rpcbind/registration', () => {
 
   it('a place on all addresses is one of IPv4, too; another address may be told to callers', () => {
     const server = { services: [{ program: PROGRAM, version: 1 }] }
-    const place = { transport: 'tcp', address: '::', port: 1_000 } as const
+    const endpoint = { transport: 'tcp', address: '::', port: 1_000 } as const
     const told = (address?: string) =>
-      entriesOf(server, [place], address).map(one => `${one.netid} ${one.address}`)
+      entriesOf(server, [endpoint], address).map(one => `${one.netid} ${one.address}`)
     expect(told()).toEqual(['tcp6 ::.3.232', 'tcp 0.0.0.0.3.232'])
     expect(told('10.77.1.2')).toEqual(['tcp 10.77.1.2.3.232'])
     expect(() => told('n1')).toThrow('not an IP address')

@@ -71,13 +71,13 @@ export class RpcbindServer {
     services: RpcbindServices,
     server: RpcServer,
     here: RegistrationTarget,
-    places: readonly RpcListening[],
+    listening: readonly RpcListening[],
   ) {
     this.table = table
     this.services = services
     this.server = server
     this.here = here
-    this.places = places
+    this.places = listening
   }
 
   /**
@@ -98,15 +98,15 @@ export class RpcbindServer {
     })
     const server = new RpcServer(host, { maxConnections: CONNECTIONS_MAX, ...options.server })
     for (const service of services.services()) server.add(service)
-    const places = await server.listen({ port, address })
+    const listening = await server.listen({ port, address })
     if (forOtherSystems(host) !== host)
       await server
-        .listen({ port: places[0]!.port, address, transports: ['tcp'], isForOtherSystems: true })
+        .listen({ port: listening[0]!.port, address, transports: ['tcp'], isForOtherSystems: true })
         .catch(async error => {
           await server.close()
           throw error
         })
-    for (const place of places) enterOwn(table, place.transport, place.port)
+    for (const endpoint of listening) enterOwn(table, endpoint.transport, endpoint.port)
     const now = () => clock.now()
     const here: RegistrationTarget = {
       set: async (entry, leaseSeconds) => {
@@ -115,7 +115,7 @@ export class RpcbindServer {
       },
       unset: async (program, version, netid) => table.unset(program, version, netid, SUPERUSER, now()),
     }
-    return new RpcbindServer(table, services, server, here, places)
+    return new RpcbindServer(table, services, server, here, listening)
   }
 
   /** Counters of refusals and of changes to entries; for calls, see `server.counters`. */

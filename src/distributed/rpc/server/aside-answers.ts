@@ -8,7 +8,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 
 /** Interval between checks for free blocks, in ms. Each check sends at least one reply, so all are sent eventually. */
-const LOOK_MS = 1
+const POLL_MS = 1
 /** Maximum replies sent per turn. */
 const TURN_ANSWERS = 256
 
@@ -17,7 +17,7 @@ export class AsideAnswers {
   private waiting: (() => void)[] = []
   /** Index of the next reply in `waiting`. */
   private at = 0
-  private readonly timer = new Timer(() => this.look())
+  private readonly timer = new Timer(() => this.poll())
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -35,10 +35,10 @@ export class AsideAnswers {
 
   private arm(): void {
     const { clock, timers } = this.runtime
-    timers.arm(this.timer, after(clock.now(), milliseconds(LOOK_MS)))
+    timers.arm(this.timer, after(clock.now(), milliseconds(POLL_MS)))
   }
 
-  private look(): void {
+  private poll(): void {
     const { waiting } = this
     const end = Math.min(waiting.length, this.at + TURN_ANSWERS)
     do waiting[this.at++]!()

@@ -424,7 +424,7 @@ export class CallIntake {
     const now = this.runtime.recent[0]!
     call.beganAt = now
     call.isMeasured = true
-    call.waitUntil = now + Math.min(this.settings.maxWaitMs * 1_000, this.patience(call, now))
+    call.waitUntil = now + Math.min(this.settings.maxWaitMs * 1_000, this.maxWait(call, now))
     call.waitingBytes = replyBytes(mp)
     call.mp = mp
     if (queue.wait(lane, call)) this.onWaiting()
@@ -435,7 +435,7 @@ export class CallIntake {
    * Longest time that a call may wait in the queue, in µs: half of the caller's remaining time, if known. Under
    * overload every call waits this long, so with the whole timeout, neither replies nor refusals would arrive in time.
    */
-  private patience(call: ServerCall, now: number): number {
+  private maxWait(call: ServerCall, now: number): number {
     return this.auth.session === null ? this.settings.maxPlainWaitMs * 1_000 : (call.deadlineAt - now) / 2
   }
 

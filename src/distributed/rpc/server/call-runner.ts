@@ -25,7 +25,7 @@ import { AsideAnswers } from './aside-answers.ts'
 import { CallPool, ServerCall, type ServerQueue } from './call.ts'
 import type { DuplicateCache } from './duplicate-cache.ts'
 import { warnOfEach } from './handler-warnings.ts'
-import { keptReply } from './kept-reply.ts'
+import { cachedReply } from './kept-reply.ts'
 import type { ProcedureCounter, RpcServerOptions, ServerCounter, ServerSettings } from './settings.ts'
 import { RpcStatusError } from './status-error.ts'
 
@@ -325,10 +325,10 @@ export class CallRunner {
   }
 
   private remember(call: ServerCall, reply: Mblk | null): void {
-    const kept = reply === null ? null : keptReply(reply)
+    const cachedNames = reply === null ? null : cachedReply(reply)
     const { session, cached } = call
-    if (session !== null) session.session.answered(session, kept)
-    else this.cache.answered(cached!, kept, this.runtime.clock.now())
+    if (session !== null) session.session.answered(session, cachedNames)
+    else this.cache.answered(cached!, cachedNames, this.runtime.clock.now())
   }
 
   /**

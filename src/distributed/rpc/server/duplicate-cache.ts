@@ -11,7 +11,7 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import { type CachedState, freeReply, type KeptCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import { seqDiff } from './seq32.ts'
 import type { CallVerdict } from './session.ts'
 
@@ -26,7 +26,7 @@ export class CachedCall implements KeptCall {
   readonly peer: CachedPeer
   readonly xid: number
   readonly key: string
-  state: KeptState = 'running'
+  state: CachedState = 'running'
   reply: Mblk | null = null
   replyBytes = 0
   /** When the finished call may be evicted, in µs. */
@@ -83,7 +83,7 @@ export class XidOrder {
   }
 
   /** Returns an xid's position in the peer's sequence, undoing any byte swap. */
-  place(xid: number): number {
+  positionOf(xid: number): number {
     return this.isSwapped ? swap32(xid) : xid
   }
 
@@ -91,13 +91,13 @@ export class XidOrder {
   see(xid: number): void {
     if (this.kind === 'none') return
     if (this.kind === 'unknown') return this.learn(xid)
-    const step = seqDiff(this.place(xid), this.highest)
+    const step = seqDiff(this.positionOf(xid), this.highest)
     if (step < -REORDER_CALLS || step > STEP_CALLS) {
       this.kind = 'none'
       return
     }
     if (step <= 0) return
-    this.highest = this.place(xid)
+    this.highest = this.positionOf(xid)
     if (this.ups < SURE_CALLS) this.ups++
   }
 
@@ -108,7 +108,7 @@ export class XidOrder {
     }
     this.isSwapped = !isNear(xid, this.first) && isNear(swap32(xid), swap32(this.first))
     this.kind = this.isSwapped || isNear(xid, this.first) ? 'known' : 'none'
-    const [a, b] = [this.place(this.first), this.place(xid)]
+    const [a, b] = [this.positionOf(this.first), this.positionOf(xid)]
     this.highest = seqDiff(a, b) > 0 ? a : b
   }
 }
@@ -302,7 +302,7 @@ export class DuplicateCache {
       peer.hasFloor = false
       return false
     }
-    return seqDiff(peer.order.place(xid), peer.floor) <= 0
+    return seqDiff(peer.order.positionOf(xid), peer.floor) <= 0
   }
 
   // ---- room
@@ -336,8 +336,8 @@ export class DuplicateCache {
   }
 
   private raiseFloor(peer: CachedPeer, record: CachedCall): void {
-    const place = peer.order.place(record.xid)
-    if (!peer.hasFloor || seqDiff(place, peer.floor) > 0) peer.floor = place
+    const position = peer.order.positionOf(record.xid)
+    if (!peer.hasFloor || seqDiff(position, peer.floor) > 0) peer.floor = position
     peer.hasFloor = true
     peer.floorUntil = Math.max(peer.floorUntil, record.dueAt)
   }

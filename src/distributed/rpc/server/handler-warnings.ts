@@ -9,7 +9,7 @@ import { traceFrames } from '../../../stack/base/stack-trace.ts'
 const REPORTED_MAX = 64
 
 /** The first frame of an error's stack. The message is cut off first, since it may contain a peer's text. */
-function placeOf(error: unknown): string {
+function locationOf(error: unknown): string {
   if (!(error instanceof Error)) return ''
   const stack = String(error.stack)
   const frames = stack.slice(stack.indexOf(error.message) + String(error.message).length)
@@ -20,7 +20,7 @@ function placeOf(error: unknown): string {
 export function warnOfEach(): (error: unknown, where: string) => void {
   const reported = new Set<string>()
   return (error, where) => {
-    const key = where + placeOf(error)
+    const key = where + locationOf(error)
     if (reported.has(key) || reported.size >= REPORTED_MAX) return
     reported.add(key)
     const extent = reported.size < REPORTED_MAX ? 'logged once' : 'this server logs no further exceptions'

@@ -6,7 +6,7 @@ import { linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 
 /** The state of a remembered call. */
-export type KeptState =
+export type CachedState =
   /** The call is queued or running; a duplicate must not run. */
   | 'running'
   /** The call has run, and its reply is kept. */
@@ -18,7 +18,7 @@ export type KeptState =
 
 /** One remembered call. */
 export interface KeptCall {
-  readonly state: KeptState
+  readonly state: CachedState
   /** The reply, if the call is `answered`. Borrowed: `dupmsg` it to send it. */
   readonly reply: Mblk | null
 }
@@ -69,7 +69,7 @@ const LOOSE_RATIO = 4
  * @param reply - borrowed
  * @returns owned; null if no view or block is available
  */
-export function keptReply(reply: BorrowedMblk): Mblk | null {
+export function cachedReply(reply: BorrowedMblk): Mblk | null {
   const size = messageBytes(reply)
   const held = replyBytes(reply)
   if (held <= size * LOOSE_RATIO || held <= FRAME_BLOCK_BYTES) return dupmsg(reply)

@@ -36,7 +36,7 @@ export interface RpcListening {
 }
 
 /** A handle that keeps a listening address open. */
-export interface ServerDoor {
+export interface ListeningHandle {
   readonly at: RpcListening
   /** Stops accepting connections. A UDP port is a channel, and is closed with the other channels. */
   close(): void
@@ -48,7 +48,7 @@ interface RuledListenOptions extends RpcListenOptions {
   readonly gate: CallerGate | undefined
 }
 
-interface DoorEvents {
+interface ListenerEvents {
   channel(channel: RpcChannel): void
   down(error: StackError | null): void
 }
@@ -61,14 +61,14 @@ export async function openListening(
   host: SocketHost,
   options: RuledListenOptions,
   records: RpcmodOptions,
-  events: DoorEvents,
-): Promise<ServerDoor[]> {
+  events: ListenerEvents,
+): Promise<ListeningHandle[]> {
   const { transports = ['tcp', 'udp'], rules } = options
   // UDP cannot have TLS, so a node keeps the port closed unless the rules admit anyone.
   const mayUseUdp = gateOf(host.runtime) === null || rules.every(rule => admitsPlainText(host.runtime, rule))
   if (transports.length === 0) throw new StackError('ERR_BAD_ARGUMENT', 'listen: no transport')
   for (let left = PORT_TRIES; ; left--) {
-    const doors: ServerDoor[] = []
+    const doors: ListeningHandle[] = []
     const channels: DatagramChannel[] = []
     try {
       if (transports.includes('tcp') || trustOf(host.runtime) !== null)
@@ -85,9 +85,9 @@ export async function openListening(
       for (const channel of channels) events.channel(channel)
       return doors
     } catch (error) {
-      for (const door of doors) door.close()
-      const mayTryAgain = options.port === 0 && doors.length > 0 && left > 1
-      if (!(mayTryAgain && error instanceof StackError && error.code === 'ERR_ADDR_IN_USE')) throw error
+      for (const handle of doors) handle.close()
+      const mayRetry = options.port === 0 && doors.length > 0 && left > 1
+      if (!(mayRetry && error instanceof StackError && error.code === 'ERR_ADDR_IN_USE')) throw error
     }
   }
 }
@@ -96,14 +96,14 @@ async function openTcp(
   host: SocketHost,
   options: RuledListenOptions,
   records: RpcmodOptions,
-  events: DoorEvents,
-): Promise<ServerDoor> {
+  events: ListenerEvents,
+): Promise<ListeningHandle> {
   const { port, address = '::', settings = {} } = options
   // The server begins TLS itself, when a client asks for it.
   const isOnKernel = listenDriver(host.runtime, 'tcp', { port, address }) !== null
   const on = isOnKernel || options.isForOtherSystems ? forOtherSystems(host) : host
-  const door = new ChannelListener(on, { port, address, settings, service: null }, records)
-  const { listener } = door
+  const handle = new ChannelListener(on, { port, address, settings, service: null }, records)
+  const { listener } = handle
   if (trustOf(host.runtime) !== null) sealedListeners.set(listener.stream, options.rules)
   if (options.gate !== undefined) listenerGates.set(listener.stream, options.gate)
   if (!listener.isOpen) {
@@ -111,12 +111,12 @@ async function openTcp(
       listener.onOpen = error => (error === null ? resolve() : reject(error))
     })
   }
-  door.onDown = error => events.down(error)
-  door.onChannel = channel => events.channel(channel)
+  handle.onDown = error => events.down(error)
+  handle.onChannel = channel => events.channel(channel)
   const { local } = listener
   return {
     at: { transport: 'tcp', address: local.address, port: local.port },
-    close: () => door.close(),
+    close: () => handle.close(),
   }
 }
 

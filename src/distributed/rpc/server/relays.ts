@@ -81,15 +81,15 @@ export class RpcRelays {
   /** @param client - owned from now on; reset if the request is refused */
   open(client: StreamChannel, xid: number, request: RelayConnect): void {
     const from = client.connection.remote.address
-    const place = this.hasRoomFor(from) ? this.route(request) : null
+    const endpoint = this.hasRoomFor(from) ? this.route(request) : null
     const names = this.namesOf(client.connection)
-    if (place === null || names === null) return client.abort()
+    if (endpoint === null || names === null) return client.abort()
     const pair: RelayedPair = { client, from, server: null, ended: new AbortController(), sweptAt: -1 }
     this.pairs.add(pair)
     this.sweepLater()
     client.onReadable = client.onWritable = client.onTrouble = null
     client.onClosed = client.connection.onError = () => this.end(pair)
-    this.connect(place, pair.ended.signal)
+    this.connect(endpoint, pair.ended.signal)
       .then(server => (this.pairs.has(pair) ? this.introduce(pair, server, xid, names) : server.abort()))
       .catch(() => this.end(pair))
   }

@@ -42,7 +42,7 @@ import { ServerChannels } from './channels.ts'
 import { Dispatch } from './dispatch.ts'
 import { DuplicateCache } from './duplicate-cache.ts'
 import { ReplyBudget } from './kept-reply.ts'
-import { openListening, type RpcListening, type RpcListenOptions, type ServerDoor } from './listening.ts'
+import { type ListeningHandle, openListening, type RpcListening, type RpcListenOptions } from './listening.ts'
 import { restoredReply, type SavedSession } from './saved-sessions.ts'
 import { type ServiceOptions, ServiceQueue } from './service-queue.ts'
 import type { SessionRecord } from './session.ts'
@@ -116,7 +116,7 @@ export class RpcServer {
   private readonly intake: CallIntake
   private readonly owner: ChannelOwner<ServerCall>
   private readonly channels: ServerChannels
-  private readonly doors: ServerDoor[] = []
+  private readonly doors: ListeningHandle[] = []
   private readonly sweepTimer = new Timer(now => this.sweep(now))
   private readonly expiryTimer = new Timer(now => this.expire(now))
   private stopping: Promise<void> | null = null
@@ -234,12 +234,12 @@ export class RpcServer {
         },
       )
       if (this.stopping !== null) {
-        for (const door of doors) door.close()
+        for (const handle of doors) handle.close()
         this.checkOpen()
       }
       if (this.doors.length === 0) keepalive?.ref()
       this.doors.push(...doors)
-      return doors.map(door => door.at)
+      return doors.map(handle => handle.at)
     } finally {
       keepalive?.unref()
     }
@@ -289,7 +289,7 @@ export class RpcServer {
         done()
       }
     })
-    for (const door of this.doors) door.close()
+    for (const handle of this.doors) handle.close()
     for (const channel of this.channels) channel.stop()
     const { graceMs = 0 } = options
     if (graceMs <= 0) this.endNow()

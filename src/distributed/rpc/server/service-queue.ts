@@ -144,8 +144,8 @@ export class ServiceQueue<C extends QueueEntry> {
   wait(lane: Lane<C>, call: C): boolean {
     const { options } = this
     const bytes = call.waitingBytes
-    if (this.waiting >= placesFor(lane.waiting, options.maxWaiting)) return false
-    if (this.waitingBytes + bytes > placesFor(lane.waitingBytes, options.maxWaitingBytes)) return false
+    if (this.waiting >= queueLimitFor(lane.waiting, options.maxWaiting)) return false
+    if (this.waitingBytes + bytes > queueLimitFor(lane.waitingBytes, options.maxWaitingBytes)) return false
     if (lane.waiting >= options.maxWaitingPerConnection) return false
     if (lane.waitingBytes + bytes > options.maxWaitingBytesPerConnection) return false
     call.next = null
@@ -258,7 +258,7 @@ export class ServiceQueue<C extends QueueEntry> {
  * Returns how full the queue may get when this connection adds a call. The reserve is for connections that hold little.
  * @param held - how much of the capacity the connection already holds
  */
-function placesFor(held: number, all: number): number {
+function queueLimitFor(held: number, all: number): number {
   return held * FEW_PART < all ? all : all - Math.floor(all / RESERVED_PART)
 }
 

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../../stack/base/assert.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import { type CachedState, freeReply, type KeptCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
 import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from './seq32.ts'
 
@@ -46,13 +46,13 @@ export class SessionRecord implements KeptCall {
   readonly session: RpcSession
   readonly xid: number
   readonly checksum: number
-  state: KeptState
+  state: CachedState
   reply: Mblk | null = null
   replyBytes = 0
   /** The server's handle for the call while it is `running`; opaque to the session. */
   holder: unknown = null
 
-  constructor(session: RpcSession, xid: number, checksum: number, state: KeptState) {
+  constructor(session: RpcSession, xid: number, checksum: number, state: CachedState) {
     this.session = session
     this.xid = xid
     this.checksum = checksum

@@ -43,8 +43,8 @@ afterEach(() => arena.assertWhole())
 /** Decodes, from one block and from blocks of three bytes; both have to say the same. */
 function decoded<T>(of: XdrCodec<T>, digits: string, options: XdrDecoderOptions = {}): T | XdrError {
   const bytes = hex(digits)
-  const places = Array.from({ length: Math.min(200, Math.ceil(bytes.length / 3)) }, (_, at) => at * 3)
-  const [whole, divided] = [[], places].map(cuts => {
+  const endpoints = Array.from({ length: Math.min(200, Math.ceil(bytes.length / 3)) }, (_, at) => at * 3)
+  const [whole, divided] = [[], endpoints].map(cuts => {
     const mp = chainOf(arena, bytes, cuts)
     try {
       return decodeMessage(new XdrDecoder(options), of, mp, 'args')

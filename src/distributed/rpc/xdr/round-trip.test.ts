@@ -14,7 +14,7 @@ const decoder = new XdrDecoder()
 
 afterEach(() => arena.assertWhole())
 
-/** A value as bytes, and what the bytes are when they lie in blocks divided at `places`. */
+/** A value as bytes, and what the bytes are when they lie in blocks divided at `endpoints`. */
 function there<T>(of: XdrCodec<T>, value: T): Uint8Array {
   const mp = encodeMessage(encoder, of, value)
   const bytes = flat(mp)
@@ -22,8 +22,8 @@ function there<T>(of: XdrCodec<T>, value: T): Uint8Array {
   return bytes
 }
 
-function back<T>(of: XdrCodec<T>, bytes: Uint8Array, places: readonly number[] = []): T {
-  const mp = chainOf(arena, bytes, places)
+function back<T>(of: XdrCodec<T>, bytes: Uint8Array, endpoints: readonly number[] = []): T {
+  const mp = chainOf(arena, bytes, endpoints)
   try {
     return decodeMessage(decoder, of, mp)
   } finally {
@@ -38,8 +38,8 @@ describe('rpc/xdr: any value of any type', () => {
       fc.property(anything, cuts, (plain, numbers) => {
         const bytes = there(everythingXdr, withOpaque(plain))
         expect(bytes.length % 4).toBe(0)
-        const places = numbers.map(number => number % (bytes.length + 1)).sort((a, b) => a - b)
-        const value = back(everythingXdr, bytes, places)
+        const endpoints = numbers.map(number => number % (bytes.length + 1)).sort((a, b) => a - b)
+        const value = back(everythingXdr, bytes, endpoints)
         const data = value.data.toBytes()
         value.data.free()
         expect({ ...value, data }).toEqual({ ...plain, f: Math.fround(plain.f) })
@@ -104,7 +104,7 @@ describe('rpc/xdr: RFC 4506 §7, the example', () => {
 
   it('is decoded as there, also from blocks of one byte', () => {
     expect(back(fileXdr, bytes)).toEqual(file)
-    const places = Array.from(bytes, (_, at) => at)
-    expect(back(fileXdr, bytes, places)).toEqual(file)
+    const endpoints = Array.from(bytes, (_, at) => at)
+    expect(back(fileXdr, bytes, endpoints)).toEqual(file)
   })
 })

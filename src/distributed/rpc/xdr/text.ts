@@ -53,7 +53,7 @@ export function writeLatin1(into: Uint8Array, at: number, text: string): void {
 }
 
 /** Maximum bytes passed to one call of `String.fromCharCode`. */
-const PIECE_BYTES = 4_096
+const CHUNK_BYTES = 4_096
 
 /** An array for the characters of each short length. A call takes its arguments far faster from it than from a view. */
 const SHORT: readonly number[][] = Array.from({ length: 65 }, (_, length) => Array.from({ length }, () => 0))
@@ -65,8 +65,8 @@ export function readLatin1(bytes: Uint8Array, start: number, end: number): strin
     return String.fromCharCode.apply(null, codes)
   }
   let text = ''
-  for (let at = start; at < end; at += PIECE_BYTES) {
-    text += String.fromCharCode.apply(null, bytes.subarray(at, Math.min(end, at + PIECE_BYTES)) as never)
+  for (let at = start; at < end; at += CHUNK_BYTES) {
+    text += String.fromCharCode.apply(null, bytes.subarray(at, Math.min(end, at + CHUNK_BYTES)) as never)
   }
   return text
 }

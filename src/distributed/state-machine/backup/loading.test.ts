@@ -37,7 +37,7 @@ it('a late copy of a request does the same to a member that has restarted since 
   const [stayed, restarted] = [member(first), member(first)]
   expect(stayed.send(LOAD_BEGIN, LOAD_CHECK, LOAD_COMMIT, LOAD_COMMIT)).toEqual([null, null, null, null])
   for (const { send } of [stayed, restarted]) send(LOAD_BEGIN)
-  expect(stayed.loading.isUnderWay).toBe(restarted.loading.isUnderWay)
+  expect(stayed.loading.isInProgress).toBe(restarted.loading.isInProgress)
 })
 
 it('a load that an upgrade overtakes does not bring the former version back', () => {

@@ -72,7 +72,7 @@ export class BackupLoading {
   }
 
   /** A snapshot would lack the draft, so none may be taken meanwhile. */
-  get isUnderWay(): boolean {
+  get isInProgress(): boolean {
     return this.draft !== null
   }
 

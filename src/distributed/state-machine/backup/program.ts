@@ -58,9 +58,20 @@ async function atGroup(
   const { clock, identity } = host.runtime
   signal?.throwIfAborted()
   const link = await linkToMember(host, machine, { address, port })
-  const way = { call: link.call.bind(link), backOff: () => link.backOff(), nowMs: () => clock.now() / 1_000 }
+  const leaderLink = {
+    call: link.call.bind(link),
+    backOff: () => link.backOff(),
+    nowMs: () => clock.now() / 1_000,
+  }
   try {
-    await act({ machine, disk: diskOf(host), path: file, way, signal, newId: () => randomId(identity) })
+    await act({
+      machine,
+      disk: diskOf(host),
+      path: file,
+      link: leaderLink,
+      signal,
+      newId: () => randomId(identity),
+    })
   } finally {
     link.close()
   }

@@ -15,7 +15,7 @@ export interface BackupTransfer {
   readonly machine: string
   readonly disk: Disk
   readonly path: string
-  readonly way: {
+  readonly link: {
     call<T>(waitsFor: 'change', act: (api: MachineV1Client) => Promise<T>): Promise<T>
     /** Pauses after a failed call, and looks up the leader meanwhile. */
     backOff(): Promise<void>
@@ -40,7 +40,7 @@ type Reply = { readonly isDone: true } | { readonly isDone: false; readonly refu
 
 /** Repeats a call until a leader answers it. */
 async function ask<Answer extends Reply>(
-  { machine, way, signal, log }: BackupTransfer,
+  { machine, link, signal, log }: BackupTransfer,
   goal: string,
   act: (api: MachineV1Client) => Promise<Answer>,
 ): Promise<Answer & { readonly isDone: true }> {
@@ -48,13 +48,13 @@ async function ask<Answer extends Reply>(
     goal,
     words: machineGroupWords(machine),
     hasChanged: false,
-    nowMs: () => way.nowMs(),
+    nowMs: () => link.nowMs(),
     log,
   })
   for (;;) {
     signal?.throwIfAborted()
     try {
-      const reply: Reply = await way.call('change', act)
+      const reply: Reply = await link.call('change', act)
       if (reply.isDone) return reply as Answer & { readonly isDone: true }
       const error = errorOf(reply.refusal)
       throw reply.refusal.reason === INTERRUPTED ? new TransferInterrupted(error.code, error.message) : error
@@ -63,23 +63,23 @@ async function ask<Answer extends Reply>(
       if (error.code !== 'ERR_BUSY' && !isTemporary(error)) throw error
       wait.check(error)
     }
-    await way.backOff()
+    await link.backOff()
   }
 }
 
 async function* recordsOf(transfer: BackupTransfer): AsyncGenerator<BackupRecord> {
-  const { machine, way } = transfer
+  const { machine, link } = transfer
   const id = transfer.newId()
   const label = { machine, machineVersion: 0 }
-  let askedMs = way.nowMs()
+  let askedMs = link.nowMs()
   for (let number = 0; ;) {
     const { part } = await ask(transfer, `a backup of ${machine}`, api => api.save({ label, id, number }))
     if (part.isEnd) return
     if (part.isReady) {
       yield { index: 0, data: part.data }
       number++
-      askedMs = way.nowMs()
-    } else if (way.nowMs() - askedMs > SNAPSHOT_MS)
+      askedMs = link.nowMs()
+    } else if (link.nowMs() - askedMs > SNAPSHOT_MS)
       throw new StackError('ERR_TIMED_OUT', `the leader of ${machine} does not finish its snapshot`, {
         hint: 'see its log',
       })
@@ -99,7 +99,7 @@ export async function saveGroup(transfer: BackupTransfer): Promise<void> {
 
 /** Replaces the state of a group, at once or not at all. @param replaces - even if the group has run commands */
 export async function loadGroup(transfer: BackupTransfer, replaces: boolean): Promise<void> {
-  const { disk, path, machine, way } = transfer
+  const { disk, path, machine, link } = transfer
   const common = { label: { machine, machineVersion: 0 }, id: transfer.newId(), replaces }
   let sent = 0
   const send = async (step: LoadStep, chunk: Uint8Array = NO_CHUNK): Promise<void> => {
@@ -116,7 +116,7 @@ export async function loadGroup(transfer: BackupTransfer, replaces: boolean): Pr
     await send(LoadStep.LOAD_CHECK)
   } catch (error) {
     // The members give it up by themselves if this fails too.
-    await way.call('change', api => api.load(abortRequest(machine, common.id))).catch(() => {})
+    await link.call('change', api => api.load(abortRequest(machine, common.id))).catch(() => {})
     throw error
   }
   await send(LoadStep.LOAD_COMMIT).catch(error => {

@@ -46,7 +46,7 @@ export interface CallersOptions {
 export class CheckCallers {
   private readonly options: CallersOptions
   /** By node, of its latest life. */
-  private readonly lives = new Map<
+  private readonly incarnations = new Map<
     string,
     { clients: Promise<Client>[]; ended: Promise<unknown>; woken: Promise<void> }
   >()
@@ -65,13 +65,17 @@ export class CheckCallers {
       this.connect(node, one),
     )
     const programs = CLIENTS.flatMap((pauses, at) => pauses.map(ms => this.run(node, clients[at]!, ms)))
-    this.lives.set(node.name, { clients, ended: Promise.all(programs), woken: this.wait(node, clients[0]!) })
+    this.incarnations.set(node.name, {
+      clients,
+      ended: Promise.all(programs),
+      woken: this.wait(node, clients[0]!),
+    })
   }
 
   /** Stops the programs. @returns them and their clients, all of which must work again */
   stop(): Survivor[] {
     this.isOver = true
-    return [...this.lives].flatMap(([name, { clients, ended }]) => [
+    return [...this.incarnations].flatMap(([name, { clients, ended }]) => [
       { name: `a program on ${name}`, use: () => ended },
       ...clients.map(client => ({ name: `a client on ${name}`, use: () => this.useOnce(client) })),
     ])
@@ -80,11 +84,11 @@ export class CheckCallers {
   /** With no further call, a scheduled command must run, and end all waits. */
   alarm(): Survivor {
     const ring = async (): Promise<void> => {
-      const lives = [...this.lives.values()]
-      const client = await lives[0]!.clients[0]!
+      const incarnations = [...this.incarnations.values()]
+      const client = await incarnations[0]!.clients[0]!
       await client['setAlarm']!()
       await client['hasRung']!(undefined, { changedFrom: false })
-      await Promise.all(lives.map(life => life.woken))
+      await Promise.all(incarnations.map(life => life.woken))
     }
     let rung: Promise<void> | undefined
     return { name: 'the wait for a scheduled command', use: () => (rung ??= ring()) }
@@ -92,7 +96,7 @@ export class CheckCallers {
 
   /** Reads the ledger, and closes the clients. */
   async finish(): Promise<Closing> {
-    const clients = await Promise.all([...this.lives.values()].flatMap(life => life.clients))
+    const clients = await Promise.all([...this.incarnations.values()].flatMap(life => life.clients))
     const closing = await clients[0]!['closing']!()
     for (const client of clients) await client['close']!()
     return closing as Closing
@@ -148,8 +152,8 @@ export class CheckCallers {
     const { versions, ledgered, upgrades, random } = this.options
     if (versions.of(ledgered.latest).commands.length === 0 || chance(random, 0.4))
       return this.call(client, 'ask', this.draw('queries'), { timeoutMs })
-    const way = chance(random, 0.1) ? 'doomed' : upgrades && chance(random, 0.25) ? 'added' : 'run'
-    return this.call(client, way, this.draw('commands'), { timeoutMs }).catch(error => {
+    const mode = chance(random, 0.1) ? 'doomed' : upgrades && chance(random, 0.25) ? 'added' : 'run'
+    return this.call(client, mode, this.draw('commands'), { timeoutMs }).catch(error => {
       if (!isDoom(error)) throw error
     })
   }

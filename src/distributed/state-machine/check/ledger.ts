@@ -81,7 +81,7 @@ const momentOf = ({ nowMs, random }: StateMachineContext): CommandMoment => ({
   seed: Math.floor(random() * 2 ** 32),
 })
 
-const placeOf = ({ ledger, scheduled }: Ledgered): LedgerPosition => ({
+const positionOf = ({ ledger, scheduled }: Ledgered): LedgerPosition => ({
   position: ledger.size,
   scheduledCount: scheduled.size,
 })
@@ -110,7 +110,7 @@ export class LedgeredMachine {
     const extended = defineStateMachine({ ...first, commands })
     const migrate = (own: Ledgered): Ledgered => {
       const next = this.noting(() => versions.migrate(own))
-      return { ...own, ...next, migratedAt: placeOf(own), isSmall: own.isSmall && this.isSmall(next) }
+      return { ...own, ...next, migratedAt: positionOf(own), isSmall: own.isSmall && this.isSmall(next) }
     }
     const upgrade = { from: extended, migrate }
     const last = defineStateMachine({ ...this.definitionOf(versions.last), version: 2, commands, upgrade })
@@ -193,7 +193,7 @@ export class LedgeredMachine {
   private answer(own: Ledgered, call: VersionedCall, moment: CommandMoment) {
     const { outcome, scheduled } = this.noting(() => this.perform(own, call, moment))
     const answer: LedgerAnswer = {
-      ...placeOf(own),
+      ...positionOf(own),
       isMigrated: own.migratedAt !== null,
       hasRung: own.hasRung,
       outcome,

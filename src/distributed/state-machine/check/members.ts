@@ -21,7 +21,7 @@ export const MEMBERS = [...FOUNDERS, NEWCOMER]
 const SETTINGS = { directory: '/machine', electionMs: 300, snapshotBytes: 2_048 }
 const RETRY_MS = 200
 /** How often a member looks for an order to restart. Its own timer does that, so a paused or dead node does not. */
-const LOOK_MS = 50
+const POLL_MS = 50
 
 export class SimulatedMembers {
   private readonly machine: StateMachine
@@ -57,7 +57,7 @@ export class SimulatedMembers {
         this.running.set(name, member)
         this.obeyed.set(name, order)
         while (this.orders.get(name) === order) {
-          await delay(runtime, LOOK_MS)
+          await delay(runtime, POLL_MS)
           if (this.isClosed) return
           if (member.status().fault === 'version') this.halts.set(name, member.health())
         }
@@ -102,11 +102,11 @@ export class SimulatedMembers {
     operator: Node,
     change: (group: Group, members: readonly MemberTold[]) => Promise<void>,
   ): Promise<void> {
-    const places = MEMBERS.map(name => ({ address: this.addressOf(name), port: STATE_MACHINE_PORT }))
+    const endpoints = MEMBERS.map(name => ({ address: this.addressOf(name), port: STATE_MACHINE_PORT }))
     for (;;) {
       let group: Group | undefined
       try {
-        const link = await linkToLeader(operator, this.machine.name, places, {
+        const link = await linkToLeader(operator, this.machine.name, endpoints, {
           isOver: false,
           obstacle: null,
         })

@@ -41,7 +41,7 @@ export class Mistake extends Error {
 }
 
 /** Finds the line at which a definition names a function. If its text does not show that, it is the definition's line. */
-export function placeOfHook(machine: StateMachine, hook: string): string | null {
+export function hookLocation(machine: StateMachine, hook: string): string | null {
   const site = placeIn(machine, null)
   const [, file, line] = /^(.*):(\d+)$/.exec(site ?? '') ?? []
   if (file === undefined || !/^\w+$/.test(hook)) return site

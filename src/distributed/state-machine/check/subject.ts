@@ -12,7 +12,7 @@ import { TableTransaction } from '../table/transaction.ts'
 import { dismissPromise } from '../thrown.ts'
 import { type HostRead, watchHostReads } from './host-reads.ts'
 import { mark } from './mark.ts'
-import { type MachineRule, Mistake, placeOfHook } from './mistake.ts'
+import { hookLocation, type MachineRule, Mistake } from './mistake.ts'
 import { differenceOf, type Picture, pictureOf, shown } from './picture.ts'
 
 /** Draws an argument. With null, the command or query is left out. */
@@ -113,7 +113,7 @@ export class Subject {
     const site = placeIn(machine, null)
     const thrownAt = error instanceof Error ? placeIn(machine, error) : null
     const isInFile = thrownAt?.replace(/\d+$/, '') === site?.replace(/\d+$/, '')
-    return new Mistake(rule, text, { hint, place: isInFile ? thrownAt : placeOfHook(machine, hook) })
+    return new Mistake(rule, text, { hint, place: isInFile ? thrownAt : hookLocation(machine, hook) })
   }
 
   /** Such as `the command buy(2)`. */

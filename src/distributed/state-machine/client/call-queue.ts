@@ -225,11 +225,11 @@ export class CallQueue {
   /** A member's own refusal says more than a lost connection does. */
   private likelyCause(): StackError | null {
     const { obstacle, link } = this
-    const lack = link.leaderLack
-    if (lack === 'too-slow') return new StackError('ERR_BUSY', TOO_SLOW)
-    if (lack === 'out-of-reach') return outOfReach()
+    const reason = link.leaderlessReason
+    if (reason === 'too-slow') return new StackError('ERR_BUSY', TOO_SLOW)
+    if (reason === 'out-of-reach') return outOfReach()
     const isVague = obstacle === null || obstacle instanceof RpcError
-    return isVague && lack !== null ? new StackError('ERR_BUSY', NO_LEADER) : obstacle
+    return isVague && reason !== null ? new StackError('ERR_BUSY', NO_LEADER) : obstacle
   }
 
   close(): void {

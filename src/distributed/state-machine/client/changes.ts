@@ -69,7 +69,7 @@ export class AwaitedChanges {
     }
     // An attempt that failed long ago says nothing about the present one.
     const queue = new CallQueue(this.runtime, this.link, machine.name, send, (ms, obstacle) =>
-      this.link.leaderLack === null
+      this.link.leaderlessReason === null
         ? { code: 'ERR_TIMED_OUT', why: `no other answer than changedFrom within ${ms} ms` }
         : timedOut(ms, obstacle),
     )

@@ -120,18 +120,18 @@ const addressesOf = (host: SocketHost, name: string): Promise<string[]> =>
 async function linkWithin(
   host: SocketHost,
   name: string,
-  places: readonly MemberAddress[],
+  endpoints: readonly MemberAddress[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<MachineLink> {
-  checkNames(host, places)
+  checkNames(host, endpoints)
   const search: LeaderSearch = { isOver: signal?.aborted === true, obstacle: null }
   const waiting = new AbortController()
   const stop = (): void => waiting.abort()
   signal?.addEventListener('abort', stop)
   host.runtime.ends.add(stop)
   keepaliveOf(host)?.ref()
-  const searching = linkToLeader(host, name, places, search)
+  const searching = linkToLeader(host, name, endpoints, search)
   try {
     const link = await Promise.race([searching, pause(host.runtime, timeoutMs, waiting.signal)])
     if (link) return link

@@ -25,7 +25,7 @@ export async function connectStateMachineGroup(
     {
       call,
       port: STATE_MACHINE_PORT,
-      connect: place => linkToMember(host, name, place),
+      connect: endpoint => linkToMember(host, name, endpoint),
       words: machineGroupWords(name),
     },
     options,

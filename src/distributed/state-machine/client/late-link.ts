@@ -14,16 +14,16 @@ const SEARCH_MS_MAX = 30_000
 export class LateLink implements CallLink {
   private readonly host: SocketHost
   private readonly name: string
-  private readonly places: readonly MemberAddress[]
+  private readonly endpoints: readonly MemberAddress[]
   private link: MachineLink | null = null
   private searching: Promise<MachineLink> | null = null
   private searches = 0
   private isClosed = false
 
-  constructor(host: SocketHost, name: string, places: readonly MemberAddress[]) {
+  constructor(host: SocketHost, name: string, endpoints: readonly MemberAddress[]) {
     this.host = host
     this.name = name
-    this.places = places
+    this.endpoints = endpoints
   }
 
   readonly call: CallLink['call'] = (waitsFor, act) => {
@@ -47,7 +47,7 @@ export class LateLink implements CallLink {
       },
       obstacle: null as StackError | null,
     }
-    this.link = await linkToLeader(this.host, this.name, this.places, search)
+    this.link = await linkToLeader(this.host, this.name, this.endpoints, search)
     if (this.link === null) throw search.obstacle ?? new StackError('ERR_BUSY', NO_LEADER)
     if (this.isClosed) this.link.close()
     return this.link
@@ -57,8 +57,8 @@ export class LateLink implements CallLink {
     return this.link?.moves ?? 0
   }
 
-  get leaderLack(): MachineLink['leaderLack'] {
-    return this.link?.leaderLack ?? null
+  get leaderlessReason(): MachineLink['leaderlessReason'] {
+    return this.link?.leaderlessReason ?? null
   }
 
   readonly otherStore: CallLink['otherStore'] = (...given) => this.link?.otherStore(...given) ?? null

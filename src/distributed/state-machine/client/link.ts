@@ -16,11 +16,11 @@ const RETRY_MS = 100
 
 /** A client of the RPC program that accepts only the members of one machine. */
 class MachineApi extends MachineV1Client {
-  readonly describeAt: (place?: MemberAddress) => Promise<DescribeReply>
+  readonly describeAt: (endpoint?: MemberAddress) => Promise<DescribeReply>
 
   constructor(rpc: RpcCaller, name: string) {
     super(rpc)
-    this.describeAt = place => describeMember(rpc, name, place)
+    this.describeAt = endpoint => describeMember(rpc, name, endpoint)
   }
 
   override async members(): Promise<MembersTold> {
@@ -36,12 +36,12 @@ const programOf = (name: string) => ({ apiOf: (rpc: RpcCaller) => new MachineApi
 export async function linkToMember(
   host: SocketHost,
   name: string,
-  place: MemberAddress,
+  endpoint: MemberAddress,
 ): Promise<MachineLink> {
-  const link = await LeaderLink.connectTo(host, programOf(name), [place], { staysWithFirst: true })
+  const link = await LeaderLink.connectTo(host, programOf(name), [endpoint], { staysWithFirst: true })
   try {
     // A link checks its connections only once it knows a group.
-    await link.call('answer', api => api.describeAt(link.place))
+    await link.call('answer', api => api.describeAt(link.endpoint))
     return link
   } catch (error) {
     link.close()
@@ -52,7 +52,7 @@ export async function linkToMember(
 /** The part of a link that a client's calls use. */
 export type CallLink = Pick<
   MachineLink,
-  'call' | 'callApart' | 'backOff' | 'moves' | 'leaderLack' | 'otherStore' | 'close'
+  'call' | 'callApart' | 'backOff' | 'moves' | 'leaderlessReason' | 'otherStore' | 'close'
 >
 
 const FINAL: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']
@@ -82,7 +82,7 @@ export interface LeaderSearch {
 export async function linkToLeader(
   host: SocketHost,
   name: string,
-  places: readonly MemberAddress[],
+  endpoints: readonly MemberAddress[],
   search: LeaderSearch,
 ): Promise<MachineLink | null> {
   const program = programOf(name)
@@ -90,7 +90,7 @@ export async function linkToLeader(
   for (let round = 0; !search.isOver; round++)
     try {
       const timeoutMs = backoff(CONNECT_MS, CONNECT_MS_MAX, round)
-      link ??= await LeaderLink.connectTo(host, program, places, { timeoutMs, staysWithFirst: true })
+      link ??= await LeaderLink.connectTo(host, program, endpoints, { timeoutMs, staysWithFirst: true })
       await recognize(link)
       // The first connection holds calls back while its server is down, which would hide that they are not done.
       link.current.drop()
@@ -100,7 +100,7 @@ export async function linkToLeader(
         link?.close()
         throw error
       }
-      search.obstacle = link?.leaderLack === 'out-of-reach' ? outOfReach() : error
+      search.obstacle = link?.leaderlessReason === 'out-of-reach' ? outOfReach() : error
       await (link?.backOff() ?? delay(host.runtime, RETRY_MS))
     }
   link?.close()
@@ -109,7 +109,7 @@ export async function linkToLeader(
 
 async function recognize(link: MachineLink): Promise<void> {
   const { current } = link
-  const { group, founding } = await link.call('answer', api => api.describeAt(current.place))
+  const { group, founding } = await link.call('answer', api => api.describeAt(current.endpoint))
   if (group.stage === MemberStage.LEADING && group.cluster !== 0n && founding === '')
     return link.recognize(group.cluster, current)
   const reason = group.stage === MemberStage.WAITING ? 'waiting' : 'not-leader'

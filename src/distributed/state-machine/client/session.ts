@@ -18,7 +18,7 @@ import type { CallLink } from './link.ts'
 /** Time after which an attempt is repeated although the leader has not changed. */
 const ATTEMPT = { timeoutMs: 10_000 }
 /** Longest wait to end a session. One that is not ended expires. */
-const FAREWELL = { timeoutMs: 1_000 }
+const CLOSE_OPTIONS = { timeoutMs: 1_000 }
 
 const SESSION_LOST: CallFailure = {
   code: 'ERR_TIMED_OUT',
@@ -150,7 +150,7 @@ export class ClientSession {
   async close(): Promise<void> {
     const request = { label: this.label, session: this.id }
     if (this.id !== 0)
-      await this.link.call('answer', api => api.closeSession(request, FAREWELL)).catch(() => {})
+      await this.link.call('answer', api => api.closeSession(request, CLOSE_OPTIONS)).catch(() => {})
   }
 }
 

@@ -46,7 +46,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   private isStopping = false
   private entryCount = 0
   /** The last entry that was looked at ahead of its turn. */
-  private lookedUpTo = 0
+  private scannedUpTo = 0
   private lastTrial = 0
 
   private constructor(
@@ -110,9 +110,9 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   apply(entry: Uint8Array, index: number): AppliedEntry {
     const { log, applier } = this
     if (!applier.isPaused) this.entryCount++
-    if (index > this.lookedUpTo && !log.isLeading) {
-      this.lookedUpTo = log.committedIndex
-      const ahead = lookAhead(log.commandAt, index, this.lookedUpTo)
+    if (index > this.scannedUpTo && !log.isLeading) {
+      this.scannedUpTo = log.committedIndex
+      const ahead = lookAhead(log.commandAt, index, this.scannedUpTo)
       this.applier.progress.skipDigestsBefore(ahead.agreedCheckpoint)
       this.lastTrial = ahead.lastTrial
     }
@@ -138,7 +138,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   save(): Promise<Iterable<Uint8Array> | null> {
     if (this.fault !== null || this.isCatchingUp || (this.isStopping && !this.applier.isAgreed))
       return Promise.resolve(null)
-    if (this.loading.isUnderWay) return Promise.resolve(null)
+    if (this.loading.isInProgress) return Promise.resolve(null)
     const taken = this.applier.snapshot()
     return new Promise(resolve => {
       this.held = { taken, decide: mayWrite => resolve(mayWrite ? taken.parts : null) }

@@ -7,7 +7,7 @@
 
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
-import { placeText } from '../addresses.ts'
+import { formatEndpoint } from '../addresses.ts'
 import { withoutProcedure } from '../client/failure.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
 import { describeMember, messageWithHint } from '../refusal.ts'
@@ -15,8 +15,8 @@ import { machineGroupWords } from '../words.ts'
 import type { Peers } from './peers.ts'
 
 /** What a listed member has answered, or why it has not. */
-export interface Heard {
-  readonly place: MemberAddress
+export interface MemberAnswer {
+  readonly endpoint: MemberAddress
   readonly answer: DescribeReply | Error
 }
 
@@ -28,31 +28,33 @@ export type FoundingStep =
 const wait = (why: string): FoundingStep => ({ kind: 'wait', why })
 
 /** @param others - all listed members but this one, in their order */
-export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingStep {
-  const answered = others.flatMap(({ place, answer }) =>
-    answer instanceof Error ? [] : [{ place, ...answer }],
+export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): FoundingStep {
+  const answered = others.flatMap(({ endpoint, answer }) =>
+    answer instanceof Error ? [] : [{ endpoint, ...answer }],
   )
   const inGroup = answered.filter(({ group }) => group.stage !== MemberStage.WAITING)
   if (new Set(inGroup.map(({ group }) => group.cluster).filter(id => id !== 0n)).size > 1)
     return wait('the listed members belong to different groups: list the members of one')
   const leader =
-    inGroup.find(({ group }) => group.stage === MemberStage.LEADING)?.place ??
+    inGroup.find(({ group }) => group.stage === MemberStage.LEADING)?.endpoint ??
     inGroup.flatMap(({ group }) => group.members).find(({ leads }) => leads)
   if (leader !== undefined) return { kind: 'join', leader }
   if (inGroup[0] !== undefined)
     return wait(
-      `${placeText(inGroup[0].place)} is in a group that has no leader: start a majority of its members. If their disks are lost, rescue its data with "putnext kv save --survivor"`,
+      `${formatEndpoint(inGroup[0].endpoint)} is in a group that has no leader: start a majority of its members. If their disks are lost, rescue its data with "putnext kv save --survivor"`,
     )
-  for (const { place, answer } of others)
+  for (const { endpoint, answer } of others)
     if (answer instanceof Error)
-      return wait(`a new group needs all listed members. ${placeText(place)}: ${whyNot(answer)}`)
+      return wait(`a new group needs all listed members. ${formatEndpoint(endpoint)}: ${whyNot(answer)}`)
   const founder = answered.find(({ mayFound }) => mayFound)
   if (isFirst && founder === undefined) return { kind: 'found' }
   if (isFirst)
     return wait(
-      `${placeText(founder!.place)} does not list this member first: give all members the same list`,
+      `${formatEndpoint(founder!.endpoint)} does not list this member first: give all members the same list`,
     )
-  return wait(`${placeText(others[0]!.place)} is listed first, and has not founded the group: see its log`)
+  return wait(
+    `${formatEndpoint(others[0]!.endpoint)} is listed first, and has not founded the group: see its log`,
+  )
 }
 
 const whyNot = (error: Error & { readonly code?: string }): string =>
@@ -87,10 +89,13 @@ export class Founding {
   /** Asks the listed members, and founds or joins if it can. Never rejects. @param self - this member's id */
   async attempt(self: bigint): Promise<void> {
     const { listed, found } = this.options
-    const heard = await Promise.all(listed.filter(place => place !== this.own).map(place => this.ask(place)))
-    const isSelf = ({ answer }: Heard): boolean => !(answer instanceof Error) && answer.group.self === self
-    this.own ??= heard.find(isSelf)?.place
-    const others = heard.filter(({ place }) => place !== this.own)
+    const heard = await Promise.all(
+      listed.filter(endpoint => endpoint !== this.own).map(endpoint => this.ask(endpoint)),
+    )
+    const isSelf = ({ answer }: MemberAnswer): boolean =>
+      !(answer instanceof Error) && answer.group.self === self
+    this.own ??= heard.find(isSelf)?.endpoint
+    const others = heard.filter(({ endpoint }) => endpoint !== this.own)
     try {
       const step = this.misfit(others.find(isSelf)) ?? nextStep(this.mayFound, others)
       if (step.kind === 'wait') this.obstacle = step.why
@@ -100,18 +105,20 @@ export class Founding {
     }
   }
 
-  private misfit(twin: Heard | undefined): FoundingStep | null {
+  private misfit(twin: MemberAnswer | undefined): FoundingStep | null {
     if (this.own === undefined)
       return wait('it does not answer at any address in members: list it, with its port')
     return twin
-      ? wait(`members lists it twice, as ${placeText(this.own)} and ${placeText(twin.place)}`)
+      ? wait(`members lists it twice, as ${formatEndpoint(this.own)} and ${formatEndpoint(twin.endpoint)}`)
       : null
   }
 
-  private async ask(place: MemberAddress): Promise<Heard> {
+  private async ask(endpoint: MemberAddress): Promise<MemberAnswer> {
     const { peers, machine } = this.options
-    const answer = await peers.ask(place, rpc => describeMember(rpc, machine)).catch((error: Error) => error)
-    return { place, answer }
+    const answer = await peers
+      .ask(endpoint, rpc => describeMember(rpc, machine))
+      .catch((error: Error) => error)
+    return { endpoint, answer }
   }
 
   private async join(leader: MemberAddress): Promise<void> {
@@ -122,6 +129,6 @@ export class Founding {
     this.obstacle =
       refusal === ''
         ? 'it was added, and waits for the log'
-        : `${placeText(leader)} does not add it: ${messageWithHint(new StoreRefusal(refusal, undefined, machineGroupWords(this.options.machine)))}`
+        : `${formatEndpoint(leader)} does not add it: ${messageWithHint(new StoreRefusal(refusal, undefined, machineGroupWords(this.options.machine)))}`
   }
 }

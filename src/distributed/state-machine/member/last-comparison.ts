@@ -11,10 +11,10 @@ import type { Peers } from './peers.ts'
 import type { MachineSupervisor } from './service.ts'
 
 /** Longest wait for the comparison, in election timeouts. It leaves time to elect a leader. */
-const PATIENCE_TIMEOUTS = 4
-const LOOK_MS = 1
+const WAIT_TIMEOUTS = 4
+const POLL_MS = 1
 /** Pause before a leader is asked again, in ms. */
-const ASK_AGAIN_MS = 20
+const RETRY_MS = 20
 
 export interface StoppingMember {
   readonly runtime: Runtime
@@ -33,11 +33,13 @@ export function lastComparison(member: StoppingMember): Promise<void> | null {
   // The others may go on with commands, so that no later state is agreed before this member is gone.
   if (!state.isLeading) void state.saveChanges()
   const over = new AbortController()
-  return Promise.race([compare(member, over.signal), patience(member, over.signal)]).then(() => over.abort())
+  return Promise.race([compare(member, over.signal), awaitTimeout(member, over.signal)]).then(() =>
+    over.abort(),
+  )
 }
 
 /** A comparison must wait for a paused entry, and for the backlog of a leader. So the wait repeats while they run. */
-async function patience(
+async function awaitTimeout(
   { runtime, supervisor, electionMs }: StoppingMember,
   over: AbortSignal,
 ): Promise<void> {
@@ -46,7 +48,7 @@ async function patience(
   while (!over.aborted) {
     const isBehind = state.applied.index < last
     const { commandCount } = state.plain.applier
-    await pause(runtime, PATIENCE_TIMEOUTS * electionMs, over)
+    await pause(runtime, WAIT_TIMEOUTS * electionMs, over)
     if (!isBehind || state.plain.applier.commandCount === commandCount) return
   }
 }
@@ -67,19 +69,19 @@ async function compare(member: StoppingMember, over: AbortSignal): Promise<void>
     const index = await askLeader(member)
     // A leader takes no more calls, so it goes on until its present state is agreed.
     const isAnswered = index > 0 && supervisor.state?.isLeading === false
-    const until = after(runtime.clock.now(), milliseconds(isAnswered ? electionMs : ASK_AGAIN_MS))
+    const until = after(runtime.clock.now(), milliseconds(isAnswered ? electionMs : RETRY_MS))
     while (!isOver() && runtime.clock.now() < until) {
       if (isAnswered && supervisor.state!.applied.index >= index) return
-      await delay(runtime, LOOK_MS)
+      await delay(runtime, POLL_MS)
     }
   }
 }
 
 /** @returns the entry that ends the comparison; 0 if there was none */
 async function askLeader({ supervisor, peers, leader }: StoppingMember): Promise<number> {
-  const { id, leader: place, state } = supervisor.replica!
-  if (place === null || place.id === id) return (await leader()?.compareForStop(id)) ?? 0
+  const { id, leader: endpoint, state } = supervisor.replica!
+  if (endpoint === null || endpoint.id === id) return (await leader()?.compareForStop(id)) ?? 0
   return peers
-    .ask(place, rpc => new MachineV1Client(rpc).stopping({ cluster: state.cluster, member: id }))
+    .ask(endpoint, rpc => new MachineV1Client(rpc).stopping({ cluster: state.cluster, member: id }))
     .catch(() => 0)
 }

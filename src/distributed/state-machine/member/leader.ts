@@ -43,7 +43,7 @@ export interface LeaderOptions {
 
 export class MachineLeader {
   /** True while this member has a fault, and a majority has one too, so that no other leader would serve. */
-  hasNoHeir = false
+  hasNoSuccessor = false
   readonly negotiation: Negotiation
   readonly waiting: WaitingQueries
   readonly absence: Absence
@@ -72,7 +72,7 @@ export class MachineLeader {
     const abort = applied.loading.abortEntry(runtime.clock.now() / 1_000)
     if (abort !== null) void this.propose(abort)
     this.waiting.advance()
-    if (applied.fault === null) this.hasNoHeir = false
+    if (applied.fault === null) this.hasNoSuccessor = false
     else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
     if (isHalt(applier.fault)) return
     if (applier.version === 0 && raft.core.members.voters.length < founders) return
@@ -195,9 +195,9 @@ export class MachineLeader {
     const { voters } = this
     let [faulty, isOffered] = [1, false]
     const consider = async (member: Member): Promise<void> => {
-      const told = await peers.ask(member, rpc => describeMember(rpc, name)).catch(() => null)
-      if (told?.group.self !== member.id || this.isOver) return
-      if (told.fault !== '') faulty++
+      const reply = await peers.ask(member, rpc => describeMember(rpc, name)).catch(() => null)
+      if (reply?.group.self !== member.id || this.isOver) return
+      if (reply.fault !== '') faulty++
       else if (!isOffered && raft.core.successors(runtime.clock.now()).includes(member.id)) {
         isOffered = true
         raft.transferTo(member.id)
@@ -205,7 +205,7 @@ export class MachineLeader {
     }
     // The transfer throws if the leadership or the members have changed meanwhile.
     await Promise.allSettled(voters.filter(({ id }) => id !== raft.core.id).map(consider))
-    this.hasNoHeir = !isOffered && 2 * faulty > voters.length
+    this.hasNoSuccessor = !isOffered && 2 * faulty > voters.length
     this.handOverAt = after(runtime.clock.now(), milliseconds(HAND_OVER_MS))
   }
 

@@ -232,7 +232,7 @@ export class MachineMember implements ServedMember {
   }
 
   get hasNoHeir(): boolean {
-    return this.leader?.hasNoHeir === true
+    return this.leader?.hasNoSuccessor === true
   }
 
   /** Null while the files are reopened. */

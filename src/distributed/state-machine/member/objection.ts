@@ -20,12 +20,12 @@ export async function objectionTo(rpc: RpcCaller, name: string, applier?: Applie
   }
   if (applier === undefined || applier.format === 1 || applier.version === 0) return null
   const { format, commands } = applier.capabilities
-  const told = await new MachineV1Client(rpc).capabilities(applier.version).catch(error => {
+  const reply = await new MachineV1Client(rpc).capabilities(applier.version).catch(error => {
     if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return null
     throw error
   })
-  if (told === null || told.format < format) return 'its release of Putnext is older than the group needs'
-  const missing = told.canRun ? commands.find(command => !told.commands.includes(command)) : undefined
+  if (reply === null || reply.format < format) return 'its release of Putnext is older than the group needs'
+  const missing = reply.canRun ? commands.find(command => !reply.commands.includes(command)) : undefined
   if (missing === undefined) return null
   return `its code lacks the command ${missing.replace(/[^ -~]/g, '?').slice(0, NAME_SHOWN)}`
 }

@@ -22,10 +22,10 @@ export function ownAddress(
   listed: readonly MemberAddress[],
   { port, address, addresses }: Whereabouts,
 ): { readonly address: string; readonly own: MemberAddress | undefined } {
-  const onPort = listed.filter(place => place.port === port)
-  const isLocal = (place: MemberAddress): boolean =>
-    [place.address, ...addressesOfHost(hosts, place.address)].some(one => addresses?.includes(one))
-  const own = onPort.find(place => place.address === address) ?? onPort.find(isLocal)
+  const onPort = listed.filter(endpoint => endpoint.port === port)
+  const isLocal = (endpoint: MemberAddress): boolean =>
+    [endpoint.address, ...addressesOfHost(hosts, endpoint.address)].some(one => addresses?.includes(one))
+  const own = onPort.find(endpoint => endpoint.address === address) ?? onPort.find(isLocal)
   const usual = addresses !== undefined || listed.length === 0 ? (addresses?.[0] ?? '127.0.0.1') : undefined
   const known = address ?? own?.address ?? usual ?? (onPort.length === 1 ? onPort[0]!.address : undefined)
   if (known !== undefined) return { address: known, own }

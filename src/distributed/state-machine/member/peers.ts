@@ -3,7 +3,7 @@ import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
 import { askTimeoutMs } from '../../store/replication/ask-timeout.ts'
-import { placeText } from '../addresses.ts'
+import { formatEndpoint } from '../addresses.ts'
 
 /** Most connections. Only members that have come and gone make more. */
 const CONNECTIONS_MAX = 128
@@ -20,9 +20,9 @@ export class Peers {
   }
 
   /** After a failure, the next question resolves the name again, and takes a new connection. */
-  async ask<T>(place: MemberAddress, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
-    const key = placeText(place)
-    const client = this.clients.get(key) ?? this.connect(key, place)
+  async ask<T>(endpoint: MemberAddress, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
+    const key = formatEndpoint(endpoint)
+    const client = this.clients.get(key) ?? this.connect(key, endpoint)
     try {
       const rpc = await client
       if (this.isClosed) this.drop(key)

@@ -44,7 +44,7 @@ import type { Absence } from './absence.ts'
 import type { AppliedMachine } from './applied.ts'
 import type { Negotiation } from './negotiation.ts'
 import type { Query, QueryRunner } from './query-runner.ts'
-import { tellCapabilities } from './survey.ts'
+import { describeCapabilities } from './survey.ts'
 import type { Timekeeper } from './timekeeper.ts'
 import type { WaitingQueries } from './waiting-queries.ts'
 
@@ -244,7 +244,7 @@ export class MachineService implements MachineV1Service {
   capabilities(version: number): CapabilitiesReply {
     const { state, replica } = this.supervisor
     if (state === null || replica === null) throw RpcStatusError.accepted(SYSTEM_ERR)
-    return tellCapabilities(replica.id, state.plain.applier, version)
+    return describeCapabilities(replica.id, state.plain.applier, version)
   }
 
   stopping({ cluster, member }: StoppingRequest, context: RpcContext): Promise<number> | number {

@@ -6,7 +6,7 @@ import { HostMachine } from '../../../stack/machine/host.ts'
 import { DEFAULT_CALLERS, isAddressOrPrefix } from '../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
-import { checkNames, isAddress, parseMemberAddresses, placeText } from '../addresses.ts'
+import { checkNames, formatEndpoint, isAddress, parseMemberAddresses } from '../addresses.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { MachineMember } from './member.ts'
@@ -93,7 +93,9 @@ function nameOf(
   { members, address, port = STATE_MACHINE_PORT }: StateMachineMemberOptions,
 ): string {
   const listed = members === undefined ? [] : parseMemberAddresses(members, port)
-  return placeText({ address: ownAddress(host, listed, { address, port }).address, port }).slice(-NAME_MAX)
+  return formatEndpoint({ address: ownAddress(host, listed, { address, port }).address, port }).slice(
+    -NAME_MAX,
+  )
 }
 
 function check(options: StateMachineMemberOptions): void {

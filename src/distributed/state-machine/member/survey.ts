@@ -27,7 +27,7 @@ export interface Surveyed extends MemberCapabilities {
 }
 
 /** One member's answer. */
-export function tellCapabilities(member: bigint, applier: Applier, version: number): CapabilitiesReply {
+export function describeCapabilities(member: bigint, applier: Applier, version: number): CapabilitiesReply {
   const definition = applier.definitionFor(version)
   const trial = applier.trial?.version === version ? applier.trial : null
   return {
@@ -72,9 +72,9 @@ async function ask(
   member: Member,
   version: number,
 ): Promise<Surveyed['answer']> {
-  const answerOf = (told: CapabilitiesReply): Surveyed['answer'] =>
-    told.member !== member.id ? 'silent' : told.canRun ? told : 'halted'
-  if (member.id === raft.core.id) return answerOf(tellCapabilities(member.id, applied.applier, version))
+  const answerOf = (reply: CapabilitiesReply): Surveyed['answer'] =>
+    reply.member !== member.id ? 'silent' : reply.canRun ? reply : 'halted'
+  if (member.id === raft.core.id) return answerOf(describeCapabilities(member.id, applied.applier, version))
   // Caught here, so that the connection to a member of 0.7.0 stays open.
   const onError = (error: unknown): 'halted' => {
     if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return 'halted'

@@ -16,7 +16,7 @@ import { answersOf, type NegotiationOptions, type Propose, survey } from './surv
 /** How long commands wait for the others' trials after this member's own, in ms. */
 const TRIAL_MS = 3_000
 /** Pause before a member that has not finished its trial is asked again, in ms. */
-const ASK_AGAIN_MS = 10
+const RETRY_MS = 10
 /** Pause after a trial that has failed, in ms. Commands may have mended the state by then. */
 const FAILED_MS = 60_000
 /** Pause after a trial that a member has not finished, in ms. */
@@ -97,7 +97,7 @@ export class Upgrader {
   ): Promise<CapabilitiesReply[] | null> {
     const hasTried = ({ trial, triedAfter }: CapabilitiesReply): boolean =>
       trial !== TrialOutcome.UNTRIED && triedAfter === commandCount
-    for (; !over.aborted; await delay(this.options.runtime, ASK_AGAIN_MS)) {
+    for (; !over.aborted; await delay(this.options.runtime, RETRY_MS)) {
       const answers = answersOf(await survey(this.options, version))
       if (answers === null || answers.every(hasTried)) return answers
     }

@@ -47,10 +47,10 @@ export class TableTransaction {
 
   /** It may also follow `commit`, once all later transactions are rolled back. */
   rollBack(): void {
-    const kept = this.made.splice(0).map(table => table.keepRows())
+    const retained = this.made.splice(0).map(table => table.keepRows())
     for (const table of this.touched) table.discard()
     while (this.undos.length > 0) this.undos.pop()!()
-    for (const putBack of kept) putBack()
+    for (const putBack of retained) putBack()
   }
 }
 

@@ -282,9 +282,9 @@ export class CborWriter {
 /** UTF-8, in which a lone surrogate has three bytes like its neighbours. */
 function wtf8Of(text: string): Uint8Array {
   return Buffer.concat(
-    text.split(/(\p{Surrogate})/u).map((piece, i) => {
-      if (i % 2 === 0) return Buffer.from(piece)
-      const code = piece.charCodeAt(0)
+    text.split(/(\p{Surrogate})/u).map((chunk, i) => {
+      if (i % 2 === 0) return Buffer.from(chunk)
+      const code = chunk.charCodeAt(0)
       return Uint8Array.of(0xed, 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f))
     }),
   )

@@ -44,12 +44,12 @@ export const isAwayReply = ({ refusal }: { readonly refusal: string }): boolean 
  * Refusals of a change that the store gives only after it has found no earlier answer, and whose cause never goes away.
  * So no other attempt has taken effect, and none that arrives late can.
  */
-const LASTING: ReadonlySet<string> = new Set<RefusalReason>([
+const PERMANENT: ReadonlySet<string> = new Set<RefusalReason>([
   ...(['key-empty', 'key-twice', 'value-given', 'too-deep', 'txn-too-long'] as const),
   ...(['lease-lost', 'lease-missing', 'compacted'] as const),
 ])
 
-export const isLasting = (refusal: string): boolean => LASTING.has(new StoreRefusal(refusal).reason)
+export const isPermanent = (refusal: string): boolean => PERMANENT.has(new StoreRefusal(refusal).reason)
 
 const LIMITS: ReadonlySet<string> = new Set<RefusalReason>(['requests-limit', 'bytes-limit'])
 

@@ -39,7 +39,7 @@ import { abortable, refuseIfAborted, type StoreCallOptions, type WithSignal } fr
 import { checkOptions, need } from './arguments.ts'
 import { changeOptions, type StoreChangeOptions } from './call-options.ts'
 import type { JointApi } from './joint-api.ts'
-import { type Look, look, lookAsText } from './pages.ts'
+import { type Look, readRange, readRangeAsText } from './pages.ts'
 import { type StoreReadOptions, wantedRange } from './read-options.ts'
 import {
   endOfPrefix,
@@ -151,15 +151,15 @@ export class StoreClient {
    * key as a string with one character for each byte.
    */
   readonly api: StoreApi
-  private readonly firstPlace: StorePlace | null
+  private readonly firstAddress: StorePlace | null
   /** The lease on which this client's changes are conditional: the store refuses them once the lease has ended. */
   private readonly holder: Holder | null
   private fence: WriteFence | null = null
 
   /** @internal */
-  constructor(api: StoreApi, place: StorePlace | null = null, holder: Holder | null = null) {
+  constructor(api: StoreApi, storeAddress: StorePlace | null = null, holder: Holder | null = null) {
     this.api = api
-    this.firstPlace = place
+    this.firstAddress = storeAddress
     this.holder = holder
   }
 
@@ -168,9 +168,9 @@ export class StoreClient {
    * reach it.
    */
   get place(): StorePlace | null {
-    const { firstPlace, api } = this
-    if (firstPlace === null || api.joints === undefined) return firstPlace
-    return { ...firstPlace, cluster: api.joints.cluster, ...api.joints.places[0] }
+    const { firstAddress, api } = this
+    if (firstAddress === null || api.joints === undefined) return firstAddress
+    return { ...firstAddress, cluster: api.joints.cluster, ...api.joints.places[0] }
   }
 
   /** Returns a client whose changes are conditional on a lease: they are refused once it has ended. */
@@ -213,7 +213,7 @@ export class StoreClient {
     if (isOptions) checkOptions('get()', options, ['revision', 'signal'])
     const revision = isOptions ? (options.revision ?? 0n) : options
     const signal = isOptions ? options.signal : undefined
-    const { range } = await look(txn => this.send(txn, null, signal), { key: keyOf(key), revision })
+    const { range } = await readRange(txn => this.send(txn, null, signal), { key: keyOf(key), revision })
     return textRange(range).values[0] ?? null
   }
 
@@ -237,7 +237,7 @@ export class StoreClient {
     range: WithKeys<Partial<Range>>,
     signal: AbortSignal | undefined,
   ): Promise<WithKeyBytes<Look>> {
-    return lookAsText(txn => this.send(txn, null, signal), range)
+    return readRangeAsText(txn => this.send(txn, null, signal), range)
   }
 
   /**
@@ -418,11 +418,11 @@ export class StoreClient {
     // Fix the start revision first, so that a repeated request does not skip changes made meanwhile.
     const first =
       since === 0n ? (await this.look({ key, end, limit: 1n, keysOnly: true, signal })).revision + 1n : since
-    for (let place = { since: first, skip: 0 }; ;) {
+    for (let cursor = { since: first, skip: 0 }; ;) {
       // The first reply gives the start position. From there on no change is missed, even if the store restarts.
-      const isFirst = place.since === 0n
+      const isFirst = cursor.since === 0n
       const waitMs = isFirst ? 0 : (progressMs ?? WAIT_MS)
-      const request = storedSpan({ key, end, ...place, waitMs, signal })
+      const request = storedSpan({ key, end, ...cursor, waitMs, signal })
       const reply = await abortable(signal, false, () => this.api.changes(request))
       if (!reply.isTold) {
         const refusal = new StoreRefusal(reply.refusal, false)
@@ -442,7 +442,7 @@ export class StoreClient {
       }
       if (revisions.length === 0 && progressMs !== undefined && !isFirst)
         yield { revision: next - 1n, changes: [], more: false }
-      place = { since: next, skip }
+      cursor = { since: next, skip }
     }
   }
 }

@@ -36,20 +36,26 @@ export class Detour<Api extends GroupApi> {
 
   /**
    * Call it when a follower names its leader. The owner gets the leader's reply, as from any line.
-   * @param way - the line that should reach the leader
+   * @param connection - the line that should reach the leader
    */
-  consider(follower: MemberLine<Api>, leader: MemberTold, way: MemberLine<Api>): void {
+  consider(follower: MemberLine<Api>, leader: MemberTold, connection: MemberLine<Api>): void {
     const now = this.host.runtime.clock.now()
-    const silentMs = Math.max(SILENT_MS, SILENT_ROUND_TRIPS * Math.max(follower.roundTripMs, way.roundTripMs))
-    if (way.unansweredMs < silentMs) return
+    const silentMs = Math.max(
+      SILENT_MS,
+      SILENT_ROUND_TRIPS * Math.max(follower.roundTripMs, connection.roundTripMs),
+    )
+    if (connection.unansweredMs < silentMs) return
     this.neededUntil = after(now, milliseconds(NAMED_MS))
     if (now < after(this.triedAt, milliseconds(RETRY_MS))) return
     const { trial } = this
-    const isSameRelay = trial?.relay?.place === follower.place
+    const isSameRelay = trial?.relay?.endpoint === follower.endpoint
     if (trial?.relay?.member !== leader.id || (!isSameRelay && trial.unansweredMs >= silentMs)) {
       trial?.close()
       const { address, port, id: member } = leader
-      this.trial = new MemberLine(this.host, { address, port }, this.owner, { place: follower.place, member })
+      this.trial = new MemberLine(this.host, { address, port }, this.owner, {
+        endpoint: follower.endpoint,
+        member,
+      })
     } else if (!isSameRelay) return
     this.triedAt = now
     void this.trial!.ask()

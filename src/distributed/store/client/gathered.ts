@@ -18,7 +18,7 @@ type Send = (changes: readonly Change[]) => Promise<Replies>
 const LOCKED = 'locked' satisfies RefusalReason
 
 /** A change that was refused for locked keys is retried separately, so that the rest of its batch does not wait. */
-export const metLocks = (reply: TxnReply): boolean => !reply.isDone && reply.refusal === LOCKED
+export const hitLocks = (reply: TxnReply): boolean => !reply.isDone && reply.refusal === LOCKED
 
 class Gathered {
   private readonly send: Send
@@ -68,7 +68,7 @@ export function gathering(
   all: (changes: readonly Change[]) => Promise<readonly TxnReply[]>,
 ): (change: Change) => Promise<TxnReply> {
   return gatheringWith(alone, async changes =>
-    (await all(changes)).map((reply, i) => (metLocks(reply) ? alone(changes[i]!) : reply)),
+    (await all(changes)).map((reply, i) => (hitLocks(reply) ? alone(changes[i]!) : reply)),
   )
 }
 

@@ -1,6 +1,6 @@
 /** Reads a leader's list of members for an operator: which member is meant, and why one has no vote yet. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { GroupWords } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-words.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import type { MemberTold } from '../protocol/store-types.ts'
@@ -15,11 +15,11 @@ export const nameText = (name: MemberName): string => (typeof name === 'string' 
 export function chooseMember(
   members: readonly MemberTold[],
   name: MemberName,
-  words: GroupWords,
+  wording: GroupWording,
 ): MemberTold {
   const fitting =
     typeof name === 'string' ? membersCalled(members, name) : members.filter(({ id }) => id === name)
-  if (fitting.length === 0) throw new StoreRefusal('member-missing', false, words)
+  if (fitting.length === 0) throw new StoreRefusal('member-missing', false, wording)
   if (fitting.length === 1) return fitting[0]!
   const choices = fitting.map(
     one =>
@@ -40,17 +40,17 @@ export const hasJoined = (
   { id, name, address, votes }: MemberTold,
 ): boolean => votes && !members.some(one => one.id !== id && one.name === name && one.address === address)
 
-export function whyNotJoined({ id, silent, behind, votes }: MemberTold, words: GroupWords): Obstacle {
+export function whyNotJoined({ id, silent, behind, votes }: MemberTold, wording: GroupWording): Obstacle {
   const because = (message: string, remedy: string): Obstacle => ({
     code: 'ERR_TIMED_OUT',
     message,
-    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}. To give it up, run ${words.command('remove', 'NODE', memberIdText(id))}`,
+    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}. To give it up, run ${wording.command('remove', 'NODE', memberIdText(id))}`,
   })
   if (votes)
     return {
       code: 'ERR_TIMED_OUT',
       message: 'the member that it replaces has not left yet',
-      hint: `start the members that are down: ${words.command('members')} shows them`,
+      hint: `start the members that are down: ${wording.command('members')} shows them`,
     }
   if (silent) return because('it does not answer', 'start it')
   if (behind > 0) return because(`it is ${behind} entries behind`, 'look at its log, its disk and its link')

@@ -1,9 +1,9 @@
 /** The wait of one operation on a store's members: it reports what it waits for, and ends. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { GroupWords } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-words.ts'
 
 /** Time without progress after which an operation fails, in ms. A call that is under way then may still finish. */
-const PATIENCE_MS = 30_000
+const TIMEOUT_MS = 30_000
 /** Time before the first report of a wait, and between reports, in ms. */
 const REPORT_MS = 5_000
 
@@ -15,7 +15,7 @@ interface GroupWaitOptions {
   readonly goal: string
   /** Whether the operation has changed the store before this wait. */
   readonly hasChanged: boolean
-  readonly words: GroupWords
+  readonly words: GroupWording
   readonly nowMs: () => number
   readonly log: ((text: string) => void) | undefined
 }
@@ -37,13 +37,13 @@ export class GroupWait {
 
   /** @throws StackError with the obstacle's code and hint, once the wait is over */
   check({ code, message, hint }: Obstacle): void {
-    const { goal, hasChanged, log, words } = this.options
+    const { goal, hasChanged, log, words: wording } = this.options
     const nowMs = this.options.nowMs()
-    if (nowMs - this.progressMs >= PATIENCE_MS) {
+    if (nowMs - this.progressMs >= TIMEOUT_MS) {
       const seconds = Math.round((nowMs - this.beganMs) / 1_000)
       throw new StackError(code, `waited ${seconds} s for ${goal}: ${message}`, {
         mayHaveRun: hasChanged,
-        hint: hint ?? `${words.command('members')} shows the state of each member`,
+        hint: hint ?? `${wording.command('members')} shows the state of each member`,
       })
     }
     if (nowMs - this.reportedMs < REPORT_MS) return

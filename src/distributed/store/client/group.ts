@@ -2,7 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
-import { type GroupWords, STORE_GROUP } from '../protocol/group-words.ts'
+import { type GroupWording, STORE_GROUP } from '../protocol/group-words.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -29,11 +29,11 @@ export interface GroupOptions {
   /** Called before each request of a group from {@link Group.over}. It ends the operation by throwing. */
   readonly beforeCall?: () => void
   /** How messages speak of the group. Default: as of a store. */
-  readonly words?: GroupWords | undefined
+  readonly words?: GroupWording | undefined
 }
 
 /** A link to the leader, such as {@link LeaderLink}. */
-export interface WayToLeader {
+export interface LeaderCaller {
   call<T>(waitsFor: 'answer', act: (api: GroupApi) => Promise<T>): Promise<T>
   /** Pauses after a failed call, and looks up the leader meanwhile. */
   backOff(): Promise<void>
@@ -43,34 +43,34 @@ export interface WayToLeader {
 }
 
 /** The part of a {@link LeaderLink}, for any RPC program, that a {@link Group} uses. */
-export type LinkToGroup = Pick<WayToLeader, 'call' | 'backOff' | 'close'> &
-  Pick<LeaderLink, 'otherStore' | 'leaderLack'>
+export type LinkToGroup = Pick<LeaderCaller, 'call' | 'backOff' | 'close'> &
+  Pick<LeaderLink, 'otherStore' | 'leaderlessReason'>
 
 /**
  * Sends requests to a group's current leader, and retries them while its members change. Each operation ends: see
  * {@link GroupWait}.
  */
 export class Group {
-  private readonly link: WayToLeader
+  private readonly link: LeaderCaller
   private readonly options: GroupOptions
-  private readonly words: GroupWords
+  private readonly words: GroupWording
 
-  constructor(link: WayToLeader, options: GroupOptions = {}) {
+  constructor(link: LeaderCaller, options: GroupOptions = {}) {
     this.link = link
     this.options = options
     this.words = options.words ?? STORE_GROUP
   }
 
-  /** Connects to the group of a store. @throws RpcError if nothing answers at `place` */
-  static async at(host: SocketHost, place: MemberAddress, options: GroupOptions = {}): Promise<Group> {
-    return Group.over(host, await LeaderLink.connect(host, [place], { staysWithFirst: true }), options)
+  /** Connects to the group of a store. @throws RpcError if nothing answers at `endpoint` */
+  static async at(host: SocketHost, endpoint: MemberAddress, options: GroupOptions = {}): Promise<Group> {
+    return Group.over(host, await LeaderLink.connect(host, [endpoint], { staysWithFirst: true }), options)
   }
 
   /** @param link - owned from now on; made with `staysWithFirst` */
   static over(host: SocketHost, link: LinkToGroup, options: GroupOptions = {}): Group {
     const { clock } = host.runtime
     let [answeredAt, mayHaveRun] = [clock.now(), false]
-    const call: WayToLeader['call'] = async (waitsFor, act) => {
+    const call: LeaderCaller['call'] = async (waitsFor, act) => {
       options.beforeCall?.()
       try {
         const answer = await link.call(waitsFor, act)
@@ -80,7 +80,7 @@ export class Group {
         mayHaveRun ||= error instanceof RpcError && error.mayHaveRun
         throw (
           link.otherStore(answeredAt, false, mayHaveRun, options.words) ??
-          withCause(error, link.leaderLack, options.words)
+          withCause(error, link.leaderlessReason, options.words)
         )
       }
     }
@@ -126,16 +126,16 @@ export class Group {
   }
 
   /** Adds a node, and waits until it has the log and a vote. */
-  async add(place: MemberAddress): Promise<void> {
+  async add(endpoint: MemberAddress): Promise<void> {
     const { log } = this.options
     // A dead learner may give way to the node.
     const learners = log === undefined ? [] : (await this.members()).members.filter(({ votes }) => !votes)
-    await this.untilJoined(await this.addLearner(place), (_, members) => {
+    await this.untilJoined(await this.addLearner(endpoint), (_, members) => {
       for (const { id, name } of learners.splice(0))
         if (members.every(one => one.id !== id))
           log?.(`${name} (${memberIdText(id)}) had no vote, and is no longer a member`)
     })
-    log?.(`${place.address} has the log, and a vote`)
+    log?.(`${endpoint.address} has the log, and a vote`)
   }
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
@@ -213,14 +213,14 @@ export class Group {
   }
 
   /**
-   * @param place - the quorum device: a witness's address, with a port if it is not the default, or a folder; empty for
+   * @param endpoint - the quorum device: a witness's address, with a port if it is not the default, or a folder; empty for
    * none
    */
-  async setWitness(place: string): Promise<void> {
+  async setWitness(endpoint: string): Promise<void> {
     const wait = this.waitFor('the change of the quorum device')
     await Effects.of(async effects => {
-      await this.change(wait, effects, { wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
-      await this.until(wait, ({ witness }) => (witness === place ? null : this.refusal('members-busy')))
+      await this.change(wait, effects, { wish: MemberWish.SET_WITNESS, name: '', address: endpoint, port: 0 })
+      await this.until(wait, ({ witness }) => (witness === endpoint ? null : this.refusal('members-busy')))
     })
   }
 
@@ -312,8 +312,8 @@ export class Group {
     }
   }
 
-  private refusal(told: string): StoreRefusal {
-    return new StoreRefusal(told, undefined, this.words)
+  private refusal(message: string): StoreRefusal {
+    return new StoreRefusal(message, undefined, this.words)
   }
 
   private waitFor(goal: string, hasChanged = false): GroupWait {
@@ -362,14 +362,14 @@ const removedMeanwhile = (name: string): StackError =>
 /** Joins waiting nodes into one store. The first node founds it. */
 export async function foundGroup(
   host: SocketHost,
-  places: readonly [MemberAddress, ...MemberAddress[]],
+  endpoints: readonly [MemberAddress, ...MemberAddress[]],
   options: GroupOptions = {},
 ): Promise<void> {
-  const [first, ...others] = places
+  const [first, ...others] = endpoints
   const group = await Group.at(host, first, options)
   try {
     await group.found()
-    for (const place of others) await group.add(place)
+    for (const endpoint of others) await group.add(endpoint)
   } finally {
     group.close()
   }

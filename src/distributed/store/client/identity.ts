@@ -16,7 +16,7 @@ export interface MemberAddress {
 
 /** Another store that was found at an address. */
 export interface Stranger {
-  readonly place: MemberAddress
+  readonly endpoint: MemberAddress
   readonly cluster: bigint
   /**
    * - `successor`: it was restored from a backup of the client's store.
@@ -83,7 +83,7 @@ export function notMember({ cluster, stage }: MembersTold, cause?: Error): Stack
   return new StackError('ERR_BUSY', `${cluster === 0n ? unknown : 'another store answers'} there`, { cause })
 }
 
-export const placeText = ({ address, port }: MemberAddress): string => `${address} port ${port}`
+export const formatEndpoint = ({ address, port }: MemberAddress): string => `${address} port ${port}`
 
 /** The error of a client that finds only other stores. It is not temporary. */
 export class OtherStore extends StoreRefusal {
@@ -92,19 +92,23 @@ export class OtherStore extends StoreRefusal {
   /** @param mayHaveRun - whether the client's own store may have acted on the call */
   constructor(
     own: bigint,
-    { place, cluster }: Omit<Stranger, 'kind'>,
+    { endpoint, cluster }: Omit<Stranger, 'kind'>,
     mayHaveRun: boolean,
-    words = STORE_GROUP,
+    wording = STORE_GROUP,
   ) {
-    super('other-store', mayHaveRun, words)
-    this.message = `another ${words.noun} answers at ${placeText(place)}: its id is ${cluster}, and no member of the ${words.noun} ${own} answers`
+    super('other-store', mayHaveRun, wording)
+    this.message = `another ${wording.noun} answers at ${formatEndpoint(endpoint)}: its id is ${cluster}, and no member of the ${wording.noun} ${own} answers`
     const succession = `. If that store was restored from a backup of this one, run "putnext kv id NODE --succeeds ${own}"`
-    this.hint = `start the members, or connect anew${words === STORE_GROUP ? succession : ''}`
+    this.hint = `start the members, or connect anew${wording === STORE_GROUP ? succession : ''}`
   }
 }
 
 /** The error for given addresses of which one serves another store than the rest. */
 export const mixedStores = (one: MemberAddress, other: MemberAddress): StackError =>
-  new StackError('ERR_BAD_CONFIG', `${placeText(one)} and ${placeText(other)} serve different stores`, {
-    hint: 'name only members of one store: "putnext cluster members" lists them',
-  })
+  new StackError(
+    'ERR_BAD_CONFIG',
+    `${formatEndpoint(one)} and ${formatEndpoint(other)} serve different stores`,
+    {
+      hint: 'name only members of one store: "putnext cluster members" lists them',
+    },
+  )

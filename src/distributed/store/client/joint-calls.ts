@@ -28,7 +28,7 @@ const INTRODUCED_MS = 5_000
 /** Most sets of stores whose introduction is remembered. */
 const INTRODUCTIONS_MAX = 16
 /** Pause between two queries for an outcome, in ms. */
-const ASK_AGAIN_MS = 50
+const RETRY_MS = 50
 /** Share of the timeout for which a commit waits for its reply. The rest is for asking for the outcome. */
 const REPLY_SHARE = 0.75
 
@@ -62,7 +62,7 @@ export class JointCalls implements JointApi {
   }
 
   get places(): readonly MemberAddress[] {
-    return this.link.places
+    return this.link.endpoints
   }
 
   private get now(): Instant {
@@ -70,13 +70,13 @@ export class JointCalls implements JointApi {
   }
 
   /** @returns the id of the store's latest decision */
-  async introduce(places: readonly StorePlace[]): Promise<Uint8Array> {
+  async introduce(stores: readonly StorePlace[]): Promise<Uint8Array> {
     const { link } = this
-    const text = places.map(({ cluster, address, port }) => `${cluster} ${address} ${port}`).join()
+    const text = stores.map(({ cluster, address, port }) => `${cluster} ${address} ${port}`).join()
     const introduced = this.introduced.get(text)
     if (introduced !== undefined && this.now < introduced.until) return introduced.since
     const { refusal, latest: since } = await this.changes.reads(async () =>
-      answered(await link.call('answer', api => api.introduce(places))),
+      answered(await link.call('answer', api => api.introduce(stores))),
     )
     if (refusal !== '') throw new StoreRefusal(refusal)
     this.introduced.setNewest(text, { since, until: after(this.now, milliseconds(INTRODUCED_MS)) })
@@ -85,7 +85,7 @@ export class JointCalls implements JointApi {
 
   async commit(
     commit: JointCommit,
-    places: readonly StorePlace[],
+    stores: readonly StorePlace[],
     others: readonly JointApi[],
   ): Promise<string | null> {
     const { link, host, timeoutMs } = this
@@ -93,7 +93,7 @@ export class JointCalls implements JointApi {
     if (commit.hasCoordinator && commit.together.parts.length >= PARTICIPANTS) return null
     const end = after(this.now, milliseconds(timeoutMs))
     const { cluster } = link
-    const since = await this.introduce(places)
+    const since = await this.introduce(stores)
     for (;;) {
       stopIfAborted(commit)
       // Each attempt has its own id, since a participant may still receive the abort of the one before.
@@ -109,10 +109,10 @@ export class JointCalls implements JointApi {
           const outcome = await this.outcomeOf({ id, cluster, since }, others, end)
           if (outcome !== null) return outcome === Outcome.COMMITTED ? '' : 'aborted'
         }
-        const isUnsent = error instanceof RpcError && error.outcome === 'refused' && link.places.length > 1
+        const isUnsent = error instanceof RpcError && error.outcome === 'refused' && link.endpoints.length > 1
         const isElsewhere = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
         if (!isElsewhere || !this.mayGoOn(end))
-          throw inWordsOfStore(link.isClosed ? error : withCause(error, link.leaderLack), 'change')
+          throw inWordsOfStore(link.isClosed ? error : withCause(error, link.leaderlessReason), 'change')
         await link.backOff(moves)
       }
     }
@@ -156,7 +156,7 @@ export class JointCalls implements JointApi {
           idle.add(ask)
         })
       idle.clear()
-      await delay(this.host.runtime, ASK_AGAIN_MS)
+      await delay(this.host.runtime, RETRY_MS)
     }
     return decision
   }

@@ -12,13 +12,13 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { asTooOld } from '../../rpc/unknown-procedure.ts'
-import type { GroupWords } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-words.ts'
 import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { Detour } from './detour.ts'
-import { kindOf, type MemberAddress, OtherStore, placeText, usedAfterMove } from './identity.ts'
-import { type LeaderLack, Leaderless } from './leaderless.ts'
-import { type GroupProgram, keyOfPlace, type LineOwner, MemberLine } from './member-line.ts'
+import { formatEndpoint, kindOf, type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
+import { Leaderless, type LeaderlessReason } from './leaderless.ts'
+import { type GroupProgram, keyOfEndpoint, type LineOwner, MemberLine } from './member-line.ts'
 import { SuccessorSearch } from './successor-search.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
@@ -90,7 +90,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private leaderless = new Leaderless()
   /** Whether the current member has led since the last refresh. */
   private isConfirmed = true
-  private readonly timer = new Timer(() => this.look())
+  private readonly timer = new Timer(() => this.check())
   private readonly refreshing = new Timer(() => this.refresh())
   private finding: Promise<boolean> | null = null
   private onFound: (isFound: boolean) => void = () => {}
@@ -101,7 +101,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private constructor(
     host: SocketHost,
     program: GroupProgram<Api>,
-    places: readonly MemberAddress[],
+    endpoints: readonly MemberAddress[],
     options: LeaderLinkOptions,
   ) {
     const { cluster, staysWithFirst = false } = options
@@ -110,7 +110,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.used = cluster === undefined ? [] : [cluster]
     this.search = new SuccessorSearch(this.lines, cluster === undefined && !staysWithFirst)
     this.detour = new Detour(host, this)
-    this.given = [...new Set(places.map(place => this.lineTo(place)))]
+    this.given = [...new Set(endpoints.map(endpoint => this.lineTo(endpoint)))]
     this.current = this.given[0]!
     this.repliedAt = this.now
   }
@@ -118,24 +118,24 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   /** {@link connectTo} for a store. */
   static connect(
     host: SocketHost,
-    places: readonly MemberAddress[],
+    endpoints: readonly MemberAddress[],
     options: LeaderLinkOptions = {},
   ): Promise<LeaderLink> {
-    return LeaderLink.connectTo(host, STORE_PROGRAM, places, options)
+    return LeaderLink.connectTo(host, STORE_PROGRAM, endpoints, options)
   }
 
   /**
-   * @param places - addresses of some members; the others are discovered from them
+   * @param endpoints - addresses of some members; the others are discovered from them
    * @throws RpcError if none of them is reachable; StoreRefusal `other-store` if none serves `cluster`, but one answers
    */
   static async connectTo<Api extends GroupApi>(
     host: SocketHost,
     program: GroupProgram<Api>,
-    places: readonly MemberAddress[],
+    endpoints: readonly MemberAddress[],
     options: LeaderLinkOptions = {},
   ): Promise<LeaderLink<Api>> {
     const { timeoutMs, cluster } = options
-    const link = new LeaderLink(host, program, places, options)
+    const link = new LeaderLink(host, program, endpoints, options)
     const reach = (line: MemberLine<Api>): Promise<MemberLine<Api>> =>
       line.connect(timeoutMs).then(() => line)
     const [first, ...others] = link.given
@@ -164,14 +164,14 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     return this.used[0] ?? 0n
   }
 
-  get place(): MemberAddress {
-    return this.current.place
+  get endpoint(): MemberAddress {
+    return this.current.endpoint
   }
 
   /** The store's members, as far as they are known, the current one first. */
-  get places(): readonly MemberAddress[] {
-    const others = this.members.filter(one => keyOfPlace(one) !== keyOfPlace(this.place))
-    return [this.place, ...others.map(({ address, port }) => ({ address, port }))]
+  get endpoints(): readonly MemberAddress[] {
+    const others = this.members.filter(one => keyOfEndpoint(one) !== keyOfEndpoint(this.endpoint))
+    return [this.endpoint, ...others.map(({ address, port }) => ({ address, port }))]
   }
 
   get roundTripMs(): number {
@@ -179,8 +179,8 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** Why no leader serves this client; null if one may. */
-  get leaderLack(): LeaderLack | null {
-    return this.leaderless.lackAt(this.now) ?? (this.detour.isNeeded ? 'out-of-reach' : null)
+  get leaderlessReason(): LeaderlessReason | null {
+    return this.leaderless.reasonAt(this.now) ?? (this.detour.isNeeded ? 'out-of-reach' : null)
   }
 
   /** True if the last query of each address found no member of the store. */
@@ -189,14 +189,14 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** Adds an address at which a member may be. It is forgotten when a leader does not list it. */
-  learn(place: MemberAddress): void {
+  learn(endpoint: MemberAddress): void {
     if (this.isClosed) return
-    this.lineTo(place)
+    this.lineTo(endpoint)
     if (this.lines.size > this.given.length + LEARNED_MAX) this.forget(this.learned[0]!)
   }
 
   private lineTo({ address, port }: MemberAddress): MemberLine<Api> {
-    const key = keyOfPlace({ address, port })
+    const key = keyOfEndpoint({ address, port })
     let line = this.lines.get(key)
     if (line === undefined) this.lines.set(key, (line = new MemberLine(this.host, { address, port }, this)))
     return line
@@ -208,7 +208,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   private forget(line: MemberLine<Api>): void {
-    this.lines.delete(keyOfPlace(line.place))
+    this.lines.delete(keyOfEndpoint(line.endpoint))
     line.close()
   }
 
@@ -227,7 +227,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
       this.noteTime(current, waitsFor, (this.repliedAt - began + 1) / 1_000)
       return answer
     } catch (error) {
-      throw asTooOld(error, `the member at ${placeText(current.place)}`)
+      throw asTooOld(error, `the member at ${formatEndpoint(current.endpoint)}`)
     } finally {
       this.waiting[waitsFor]--
     }
@@ -235,7 +235,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
 
   /** Calls the member that leads now, on a connection that a switch to another leader does not end. */
   async callApart<T>(act: (api: Api) => Promise<T>): Promise<T> {
-    const line = new MemberLine(this.host, this.place, this, this.current.relay)
+    const line = new MemberLine(this.host, this.endpoint, this, this.current.relay)
     if (this.isClosed) line.close()
     this.linesApart.add(line)
     try {
@@ -264,7 +264,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (!this.timer.armed || at < this.timer.at) this.host.runtime.timers.arm(this.timer, at)
   }
 
-  private look(): void {
+  private check(): void {
     if (this.isClosed || this.waiting.answer + this.waiting.change === 0) return
     const dueAt = after(this.repliedAt, milliseconds(this.patienceMs))
     if (this.now < dueAt) return this.host.runtime.timers.arm(this.timer, dueAt)
@@ -275,7 +275,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private refresh(): void {
     if (this.isConfirmed) void this.current.ask()
     else void this.find()
-    if (this.current.relay !== null) void this.lineTo(this.place).ask()
+    if (this.current.relay !== null) void this.lineTo(this.endpoint).ask()
     this.isConfirmed = false
     this.keepRefreshing()
   }
@@ -333,16 +333,16 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (line !== this.current) this.follow(line)
     else if (this.waiting.answer > 0 || this.finding !== null) this.slowness *= 2
     if (stage === MemberStage.LEADING) this.leader = { id: reply.self, elsewhereSince: null }
-    const listed = new Set(members.map(keyOfPlace))
-    for (const one of this.learned) if (!listed.has(keyOfPlace(one.place))) this.forget(one)
+    const listed = new Set(members.map(keyOfEndpoint))
+    for (const one of this.learned) if (!listed.has(keyOfEndpoint(one.endpoint))) this.forget(one)
     this.onFound(true)
   }
 
   private considerDetour(follower: MemberLine<Api>, { members, self, term, cluster }: MembersTold): void {
     const leader = members.find(({ leads, id }) => leads && id !== self)
     if (leader === undefined || term < this.term || follower.relay !== null || cluster === 0n) return
-    const way = this.leader?.id === leader.id ? this.current : this.lines.get(keyOfPlace(leader))
-    if (way !== undefined) this.detour.consider(follower, leader, way)
+    const connection = this.leader?.id === leader.id ? this.current : this.lines.get(keyOfEndpoint(leader))
+    if (connection !== undefined) this.detour.consider(follower, leader, connection)
   }
 
   /**
@@ -378,15 +378,16 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   onMiss(missed: MemberLine<Api>): void {
-    const heir = this.isClosed || missed.relay !== null ? null : this.search.heirAfterMiss(missed, this.now)
-    if (heir === null) return
-    if (heir === 'undecided') return this.keepRefreshing()
-    this.used = usedAfterMove(this.used, heir.stranger!.cluster)
+    const successor =
+      this.isClosed || missed.relay !== null ? null : this.search.successorAfterMiss(missed, this.now)
+    if (successor === null) return
+    if (successor === 'undecided') return this.keepRefreshing()
+    this.used = usedAfterMove(this.used, successor.stranger!.cluster)
     this.term = 0
     this.members = []
     this.leaderless = new Leaderless()
     this.detour.end(null)
-    this.follow(heir)
+    this.follow(successor)
     for (const line of this.lines.values()) line.reset()
     this.host.runtime.event(
       'warn',
@@ -401,9 +402,14 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
    * @param since - when the call began
    * @param isLast - the call has no time left, so addresses that are silent and stores that are empty count too
    */
-  otherStore(since: Instant, isLast: boolean, mayHaveRun: boolean, words?: GroupWords): OtherStore | null {
+  otherStore(
+    since: Instant,
+    isLast: boolean,
+    mayHaveRun: boolean,
+    wording?: GroupWording,
+  ): OtherStore | null {
     const stranger = this.search.strangerInstead(since, isLast)
-    return stranger && new OtherStore(this.cluster, stranger, mayHaveRun, words)
+    return stranger && new OtherStore(this.cluster, stranger, mayHaveRun, wording)
   }
 
   /**

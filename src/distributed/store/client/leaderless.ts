@@ -8,7 +8,7 @@ import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
  *   members reach each other, but not within their election timeout.
  * - `out-of-reach`: the members have a leader, which does not answer this client.
  */
-export type LeaderLack = 'no-majority' | 'too-slow' | 'out-of-reach'
+export type LeaderlessReason = 'no-majority' | 'too-slow' | 'out-of-reach'
 
 export const OUT_OF_REACH =
   'a member leads, but this client cannot reach it, and no other member relays its calls'
@@ -42,7 +42,7 @@ export class Leaderless {
   }
 
   /** @returns null if the store may have a leader */
-  lackAt(now: Instant): LeaderLack | null {
+  reasonAt(now: Instant): LeaderlessReason | null {
     if (this.rises >= VAIN_TERMS && now < after(this.termAt, milliseconds(TERM_MS))) return 'too-slow'
     return this.answeredAt !== null && now < after(this.answeredAt, milliseconds(ANSWER_MS))
       ? 'no-majority'

@@ -50,7 +50,7 @@ export interface LineOwner<Api extends GroupApi> {
 
 /** A member that relays a line's connections. */
 interface LineRelay {
-  readonly place: MemberAddress
+  readonly endpoint: MemberAddress
   /** Id of the member at the far end. */
   readonly member: bigint
 }
@@ -64,7 +64,7 @@ interface Connection<Api> {
 }
 
 export class MemberLine<Api extends GroupApi = StoreV1Client> {
-  readonly place: MemberAddress
+  readonly endpoint: MemberAddress
   /** Null for a direct line. */
   readonly relay: LineRelay | null
   /** Estimated round trip, in ms; 0 before the first answer. */
@@ -98,10 +98,15 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   private slow = { redialMs: 0, until: 0 as Instant }
   private isClosed = false
 
-  constructor(host: SocketHost, place: MemberAddress, owner: LineOwner<Api>, relay: LineRelay | null = null) {
+  constructor(
+    host: SocketHost,
+    endpoint: MemberAddress,
+    owner: LineOwner<Api>,
+    relay: LineRelay | null = null,
+  ) {
     this.relay = relay
     this.host = host
-    this.place = place
+    this.endpoint = endpoint
     this.owner = owner
   }
 
@@ -145,10 +150,10 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   private open(options?: { readonly persistent: boolean; readonly timeoutMs?: number }): Connection<Api> {
     if (this.connection !== null && (this.isClosed || !this.connection.client.isClosed))
       return this.connection
-    const { relay, place, owner } = this
-    const { address, port } = relay?.place ?? place
+    const { relay, endpoint, owner } = this
+    const { address, port } = relay?.endpoint ?? endpoint
     const relayedTo =
-      relay === null ? undefined : { address: place.address, group: owner.used[0]!, member: relay.member }
+      relay === null ? undefined : { address: endpoint.address, group: owner.used[0]!, member: relay.member }
     const { apiOf } = this.owner.program
     const settings = { address, port, relayedTo, persistent: false, serverRule: RAFT_RULE, ...options }
     const client = checkedClient(this.host, settings, async server => {
@@ -170,7 +175,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
     const kind = isOther && cluster !== 0n ? ((await program.kindOf?.(api, used)) ?? 'unrelated') : null
     this.refusals++
     this.refusedAt = this.now
-    if (isOther) this.noteMiss(kind === null ? null : { place: this.place, cluster, kind })
+    if (isOther) this.noteMiss(kind === null ? null : { endpoint: this.endpoint, cluster, kind })
     else this.owner.onReply(this, reply)
     throw notMember(reply, REFUSED)
   }
@@ -268,7 +273,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   /** Whether to resolve the name again. The server may be a removed member, and the name that of its replacement. */
   private mayHaveMoved({ client, openedAt }: Connection<Api>): boolean {
     const isOld = this.now > after(openedAt, milliseconds(RESOLVE_MS))
-    return isOld && client.outstanding === 0 && parseAddress(this.place.address) === null
+    return isOld && client.outstanding === 0 && parseAddress(this.endpoint.address) === null
   }
 
   private failed(connection: Connection<Api>, error: unknown, askedAt: Instant): void {
@@ -311,7 +316,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   }
 }
 
-export const keyOfPlace = ({ address, port }: MemberAddress): string => `${address} ${port}`
+export const keyOfEndpoint = ({ address, port }: MemberAddress): string => `${address} ${port}`
 
 const lacksLeader = ({ stage, members }: MembersTold): boolean =>
   stage === MemberStage.FOLLOWING && !members.some(one => one.leads)

@@ -28,7 +28,7 @@ const PAGE_BYTES = 256 * 1024
 const ATTEMPTS_MAX = 10
 
 /** @throws StoreRefusal `answer-too-long` if the range is not sorted by key and does not fit in one reply */
-export async function look(read: Read, wanted: Partial<Range>): Promise<Look> {
+export async function readRange(read: Read, wanted: Partial<Range>): Promise<Look> {
   const range: Range = { ...EVERYTHING, ...wanted }
   if (range.bytes > 0 || range.end === '' || !isByKey(range)) return once(read, range)
   for (let attempt = 1; ; attempt++)
@@ -40,9 +40,12 @@ export async function look(read: Read, wanted: Partial<Range>): Promise<Look> {
     }
 }
 
-/** Like {@link look}, with keys as programs see them. */
-export async function lookAsText(read: Read, wanted: WithKeys<Partial<Range>>): Promise<WithKeyBytes<Look>> {
-  const { revision, range } = await look(read, storedRange(wanted))
+/** Like {@link readRange}, with keys as programs see them. */
+export async function readRangeAsText(
+  read: Read,
+  wanted: WithKeys<Partial<Range>>,
+): Promise<WithKeyBytes<Look>> {
+  const { revision, range } = await readRange(read, storedRange(wanted))
   return { revision, range: textRange(range) }
 }
 
@@ -53,8 +56,8 @@ async function inPages(read: Read, range: Range): Promise<Look> {
   const revision = range.revision || first.revision
   while (more && (range.limit === 0n || values.length < range.limit)) {
     const limit = range.limit === 0n ? 0n : range.limit - BigInt(values.length)
-    const place = { key: keyAfter(values.at(-1)!.key), limit, revision, bytes: PAGE_BYTES }
-    const next = await once(read, { ...range, ...place })
+    const cursor = { key: keyAfter(values.at(-1)!.key), limit, revision, bytes: PAGE_BYTES }
+    const next = await once(read, { ...range, ...cursor })
     for (const value of next.range.values) values.push(value)
     more = next.range.more
     count += next.range.count

@@ -19,7 +19,7 @@ import { abortable, signalOf, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
 import { answered, isAway } from './away.ts'
 import { StoreClient } from './client.ts'
-import { checkGivenPlaces } from './given-places.ts'
+import { checkGivenAddresses } from './given-places.ts'
 import { JointCalls } from './joint-calls.ts'
 import { LeaderLink } from './leader-link.ts'
 import { SentChanges } from './sent-changes.ts'
@@ -68,13 +68,13 @@ export const connectStore = async (host: SocketHost, options: StoreConnectOption
     await abortable(
       options?.signal,
       false,
-      () => wayToStore(host, options),
+      () => connectToStore(host, options),
       late => late.abandon(),
     )
   ).client
 
 /** A store client, plus direct access to the store's leader. */
-export interface WayToStore {
+export interface StoreConnection {
   readonly client: StoreClient
   /** Calls the current leader, and retries while there is none. Only for calls that are safe to repeat. */
   readonly ask: <T>(act: (api: StoreV1Client) => Promise<T>) => Promise<T>
@@ -86,16 +86,16 @@ export interface WayToStore {
  * @param only - id of the only store to use
  * @throws RpcError if the store cannot be reached in time
  */
-export async function wayToStore(
+export async function connectToStore(
   host: SocketHost,
   options: StoreConnectOptions,
   only?: bigint,
-): Promise<WayToStore> {
+): Promise<StoreConnection> {
   checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs', 'signal'])
   const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
   need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
-  const places = [address, ...others].map(one => ({ address: one, port }))
-  const link = await LeaderLink.connect(host, places, only === undefined ? {} : { cluster: only })
+  const endpoints = [address, ...others].map(one => ({ address: one, port }))
+  const link = await LeaderLink.connect(host, endpoints, only === undefined ? {} : { cluster: only })
   const changes: SentChanges = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
   const { cluster, name } = await firstStatus(host, link, changes, only === undefined, options)
   const sure = <T>(act: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
@@ -152,9 +152,9 @@ export async function wayToStore(
       link.close()
     },
   }
-  const place = { cluster, name, ...link.place }
-  link.onReplaced.add(() => Object.assign(place, { cluster: link.cluster, ...link.place }))
-  const client: StoreClient = new StoreClient(calls, place)
+  const endpoint = { cluster, name, ...link.endpoint }
+  link.onReplaced.add(() => Object.assign(endpoint, { cluster: link.cluster, ...link.endpoint }))
+  const client: StoreClient = new StoreClient(calls, endpoint)
   return { client, ask: sure, abandon: () => link.close() }
 }
 
@@ -198,7 +198,7 @@ async function firstStatus(
       if (status.name === ETCD_STORE) await link.call('answer', api => api.predecessors())
       return status
     })
-    if (comparesGiven) await checkGivenPlaces(host, link)
+    if (comparesGiven) await checkGivenAddresses(host, link)
     return first
   } catch (error) {
     link.close()

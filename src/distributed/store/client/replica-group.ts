@@ -1,7 +1,7 @@
 /** How a program founds the group of a store or a state machine, and changes its members. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { GroupWords } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-words.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { abortable, type StoreCallOptions, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
@@ -39,9 +39,9 @@ export interface GroupAccess {
   /** The public function, for messages. */
   readonly call: string
   readonly port: number
-  connect(place: MemberAddress): Promise<LinkToGroup>
+  connect(endpoint: MemberAddress): Promise<LinkToGroup>
   /** Default: those for a store. */
-  readonly words?: GroupWords
+  readonly words?: GroupWording
 }
 
 /**
@@ -89,11 +89,11 @@ export class ReplicaGroup {
     options: StoreCallOptions = {},
   ): Promise<void> {
     need(Array.isArray(others), 'found() takes a list of the other members', 'found(["10.77.1.3"])')
-    const places = others.map(other => this.placeOf(other))
+    const endpoints = others.map(other => this.endpointOf(other))
     await this.run('found()', options, true, async group => {
       await group.found()
-      for (const place of places)
-        await group.add(place).catch(error => {
+      for (const endpoint of endpoints)
+        await group.add(endpoint).catch(error => {
           throw maybeDone(error)
         })
     })
@@ -114,8 +114,8 @@ export class ReplicaGroup {
     member: string | { readonly address: string; readonly port: number },
     options: StoreCallOptions = {},
   ): Promise<void> {
-    const place = this.placeOf(member)
-    await this.run('add()', options, true, group => group.add(place))
+    const endpoint = this.endpointOf(member)
+    await this.run('add()', options, true, group => group.add(endpoint))
   }
 
   /** Removes a member, unless the others would have no majority. @param member - its ID, name or address */
@@ -141,11 +141,11 @@ export class ReplicaGroup {
     return this.close()
   }
 
-  private placeOf(member: string | MemberAddress): MemberAddress {
+  private endpointOf(member: string | MemberAddress): MemberAddress {
     const { address, port } =
       typeof member === 'string' ? { address: member, port: this.kind.port } : { ...member }
-    const isPlace = typeof address === 'string' && Number.isInteger(port)
-    need(isPlace, 'a new member is an address, or { address, port }', 'add("10.77.1.3")')
+    const isEndpoint = typeof address === 'string' && Number.isInteger(port)
+    need(isEndpoint, 'a new member is an address, or { address, port }', 'add("10.77.1.3")')
     return { address, port }
   }
 
@@ -180,7 +180,7 @@ export const connectStoreGroup = (host: SocketHost, options: ReplicaGroupOptions
     {
       call: 'connectStoreGroup()',
       port: STORE_PORT,
-      connect: place => LeaderLink.connect(host, [place], { staysWithFirst: true }),
+      connect: endpoint => LeaderLink.connect(host, [endpoint], { staysWithFirst: true }),
     },
     options,
   )

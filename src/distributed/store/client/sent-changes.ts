@@ -5,15 +5,15 @@
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
-import { KeptLease } from '../lease/lease.ts'
+import { RenewedLease } from '../lease/lease.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
-import { answered, isAway, isAwayReply, isLasting, isNotLeading, isOverLimit, NOT_LEADER } from './away.ts'
+import { answered, isAway, isAwayReply, isNotLeading, isOverLimit, isPermanent, NOT_LEADER } from './away.ts'
 import type { StoreClient } from './client.ts'
-import { gatheringWith, metLocks, type Replies } from './gathered.ts'
+import { gatheringWith, hitLocks, type Replies } from './gathered.ts'
 import type { LeaderLink } from './leader-link.ts'
 import { type AskedFor, inWordsOfStore, notDone, withCause } from './unanswered.ts'
 
@@ -67,9 +67,9 @@ export class SentChanges {
   private readonly link: LeaderLink
   private readonly timeout: Duration
   private readonly leases: () => StoreClient
-  private session: Promise<KeptLease> | null = null
+  private session: Promise<RenewedLease> | null = null
   /** The session's lease, while it lasts. */
-  private lease: KeptLease | null = null
+  private lease: RenewedLease | null = null
   private isClosed = false
   private readonly gathered = gatheringWith(
     change => this.doAlone(change),
@@ -120,7 +120,7 @@ export class SentChanges {
       const replies = await this.link.call('answer', api => api.changeAll(command))
       return replies.map((reply, at) => {
         if (reply.isDone) return reply
-        if (metLocks(reply)) return retry(at, null)
+        if (hitLocks(reply)) return retry(at, null)
         return isAwayReply(reply) ? retry(at, new StoreRefusal(reply.refusal)) : last(reply, at)
       })
     } catch (error) {
@@ -132,7 +132,7 @@ export class SentChanges {
   }
 
   /** Gives `count` changes their numbers. */
-  private number(lease: KeptLease, count: number, isSecond: boolean): Sending {
+  private number(lease: RenewedLease, count: number, isSecond: boolean): Sending {
     const first = this.next
     this.next += count
     this.open.add(first)
@@ -154,7 +154,7 @@ export class SentChanges {
 
   /** @throws StoreRefusal if the reply to a repeated change does not show what became of the earlier attempts */
   private conclusive(reply: TxnReply, sending: Sending): TxnReply {
-    if (reply.isDone || isLasting(reply.refusal)) return reply
+    if (reply.isDone || isPermanent(reply.refusal)) return reply
     if (reply.refusal === SESSION_LOST) this.endSession(sending)
     throw new StoreRefusal(reply.refusal)
   }
@@ -197,7 +197,7 @@ export class SentChanges {
     )
   }
 
-  private begin(): Promise<KeptLease> {
+  private begin(): Promise<RenewedLease> {
     this.session ??= this.grant().catch(error => {
       // The change that waits for the session was not sent.
       throw notDone(error)
@@ -257,7 +257,7 @@ export class SentChanges {
           throw inWordsOfStore(
             this.link.isClosed || gone !== null
               ? (unsure ?? error)
-              : withCause(unsure ?? error, this.link.leaderLack),
+              : withCause(unsure ?? error, this.link.leaderlessReason),
             asked,
           )
         await this.link.backOff(moves)
@@ -267,17 +267,17 @@ export class SentChanges {
       }
   }
 
-  private async grant(): Promise<KeptLease> {
+  private async grant(): Promise<RenewedLease> {
     const { runtime } = this.host
     const askedAt = runtime.clock.now()
     const client = this.leases()
     const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
-    const kept = new KeptLease(client, runtime, grant, askedAt)
-    this.lease = kept
-    kept.signal.addEventListener('abort', () => {
+    const lease = new RenewedLease(client, runtime, grant, askedAt)
+    this.lease = lease
+    lease.signal.addEventListener('abort', () => {
       this.session = this.lease = null
     })
-    return kept
+    return lease
   }
 
   async close(): Promise<void> {

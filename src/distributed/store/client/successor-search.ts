@@ -31,22 +31,22 @@ export class SuccessorSearch<Api extends GroupApi> {
    * Call when a line has found no member.
    * @returns the line of the successor to move to; `undecided` if one answers, but members may yet return
    */
-  heirAfterMiss(missed: MemberLine<Api>, now: Instant): MemberLine<Api> | 'undecided' | null {
+  successorAfterMiss(missed: MemberLine<Api>, now: Instant): MemberLine<Api> | 'undecided' | null {
     const { seen } = this
     const lines = [...this.lines.values()]
-    const heir = [missed, ...lines].find(line => line.stranger?.kind === 'successor')
-    if (heir === undefined || !this.followsSuccessors) return null
+    const successor = [missed, ...lines].find(line => line.stranger?.kind === 'successor')
+    if (successor === undefined || !this.followsSuccessors) return null
     // The results of an earlier search say nothing about the members now.
     const isSameSearch = seen !== null && now < after(seen.at, milliseconds(SEARCH_GAP_MS))
-    if (!isSameSearch && heir !== missed) return null
-    const since = isSameSearch ? seen.since : heir.missedAt!
-    this.seen = { since, at: heir.missedAt! }
+    if (!isSameSearch && successor !== missed) return null
+    const since = isSameSearch ? seen.since : successor.missedAt!
+    this.seen = { since, at: successor.missedAt! }
     // Members that restart refuse connections for a moment, and there is no way back from a successor.
     const isGone = (line: MemberLine<Api>): boolean =>
-      line.stranger?.cluster === heir.stranger!.cluster || line.absentMs >= ABSENT_MS
+      line.stranger?.cluster === successor.stranger!.cluster || line.absentMs >= ABSENT_MS
     if (!this.isMissingSince(since) || !lines.every(isGone)) return 'undecided'
     this.end()
-    return heir
+    return successor
   }
 
   /** True if each address was queried at or after `since`, and none had a member of the store. */

@@ -19,7 +19,7 @@ import {
   type Txn,
   type TxnDone,
 } from '../protocol/store-types.ts'
-import { type Look, look } from './pages.ts'
+import { type Look, readRange } from './pages.ts'
 import { checkFence, type WriteFence } from './write-fence.ts'
 
 /** Runs a single-step transaction. @throws StackError if it had no effect */
@@ -199,7 +199,7 @@ export class Transaction {
   /** @throws StoreRefusal `conflict` if this transaction's revision was compacted */
   private async read(key: string, end: string, revision: bigint): Promise<Look> {
     try {
-      return await look(txn => this.execute(txn, null), { key, end, revision })
+      return await readRange(txn => this.execute(txn, null), { key, end, revision })
     } catch (error) {
       throw error instanceof StoreRefusal && error.reason === 'compacted'
         ? new StoreRefusal('conflict')

@@ -1,12 +1,12 @@
 /** The errors of failed remote calls, in terms of keys and leases rather than RPC procedures. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { type GroupWords, STORE_GROUP } from '../protocol/group-words.ts'
+import { type GroupWording, STORE_GROUP } from '../protocol/group-words.ts'
 import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import { type LeaderLack, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
+import { type LeaderlessReason, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
 
-const hintsFor = (words: GroupWords) => ({
-  refused: `nothing was done: look at address and port, and whether the node there runs and has a ${words.noun}`,
+const hintsFor = (wording: GroupWording) => ({
+  refused: `nothing was done: look at address and port, and whether the node there runs and has a ${wording.noun}`,
   answered: 'look at address and port, and at the log of the node there',
 })
 
@@ -24,32 +24,32 @@ const OWN = new Map<ErrorCode, string>([
 
 export type AskedFor = keyof typeof UNSURE | 'read'
 
-const tooSlow = (words: GroupWords): string =>
-  `no member leads ${words.thisGroup} for long: its members reach each other, but too slowly for ${words.configKey}.electionMs`
-const raiseTimeout = (words: GroupWords): string =>
-  `set ${words.configKey}.electionMs to five round trips between the members, which their logs show; or make their links and disks faster`
+const tooSlow = (wording: GroupWording): string =>
+  `no member leads ${wording.thisGroup} for long: its members reach each other, but too slowly for ${wording.configKey}.electionMs`
+const raiseTimeout = (wording: GroupWording): string =>
+  `set ${wording.configKey}.electionMs to five round trips between the members, which their logs show; or make their links and disks faster`
 
 /** A member's refusal, with the reason why no leader serves. */
 class NoLeader extends StoreRefusal {
   override readonly hint: string
-  readonly lack: LeaderLack
+  readonly shortfall: LeaderlessReason
 
-  constructor({ told, mayHaveRun, words }: StoreRefusal, lack: LeaderLack) {
-    super(told, mayHaveRun, words)
-    this.lack = lack
-    this.message = lacks(words)[lack]
-    this.hint = hintFor(mayHaveRun === true, remedies(words)[lack])
+  constructor({ told: message, mayHaveRun, words: wording }: StoreRefusal, reason: LeaderlessReason) {
+    super(message, mayHaveRun, wording)
+    this.shortfall = reason
+    this.message = lacks(wording)[reason]
+    this.hint = hintFor(mayHaveRun === true, remedies(wording)[reason])
   }
 }
 
-const lacks = (words: GroupWords): Record<LeaderLack, string> => ({
-  'no-majority': REFUSALS['not-leader'][1](words),
-  'too-slow': tooSlow(words),
+const lacks = (wording: GroupWording): Record<LeaderlessReason, string> => ({
+  'no-majority': REFUSALS['not-leader'][1](wording),
+  'too-slow': tooSlow(wording),
   'out-of-reach': OUT_OF_REACH,
 })
-const remedies = (words: GroupWords): Record<LeaderLack, string> => ({
+const remedies = (wording: GroupWording): Record<LeaderlessReason, string> => ({
   'no-majority': 'start members, or repair the network between them',
-  'too-slow': raiseTimeout(words),
+  'too-slow': raiseTimeout(wording),
   'out-of-reach': REACH_LEADER,
 })
 const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies RefusalReason[]
@@ -58,15 +58,15 @@ const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies R
  * Explains why an attempt got no reply. The client must still be open, so a closed connection means that it switched to
  * another member.
  */
-export function withCause(error: unknown, lack: LeaderLack | null, words = STORE_GROUP): unknown {
+export function withCause(error: unknown, reason: LeaderlessReason | null, wording = STORE_GROUP): unknown {
   if (error instanceof StoreRefusal && NOT_LEADING.includes(error.reason))
-    return lack === null || lack === 'no-majority' ? error : new NoLeader(error, lack)
+    return reason === null || reason === 'no-majority' ? error : new NoLeader(error, reason)
   if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
   const hasMoved = error.code === 'ERR_STREAM_CLOSED'
-  if (!hasMoved && lack === null) return error
+  if (!hasMoved && reason === null) return error
   const why =
-    lack === null ? 'its leader changed, and the next one did not answer in time' : lacks(words)[lack]
-  const todo = remedies(words)[lack ?? 'no-majority']
+    reason === null ? 'its leader changed, and the next one did not answer in time' : lacks(wording)[reason]
+  const todo = remedies(wording)[reason ?? 'no-majority']
   const cause = new StackError('ERR_BUSY', why, { cause: error, hint: `nothing was done: ${todo}` })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
 }
@@ -87,7 +87,7 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
   if (!(error instanceof StackError) || error.mayHaveRun === mayHaveRun) return error
   if (error instanceof StoreRefusal) {
     const copy = new StoreRefusal(error.told, mayHaveRun, error.words)
-    if (error instanceof NoLeader) return new NoLeader(copy, error.lack)
+    if (error instanceof NoLeader) return new NoLeader(copy, error.shortfall)
     // A subclass has a more specific message.
     if (error.constructor === StoreRefusal) return copy
     return Object.assign(copy, { message: error.message, hint: hintFor(mayHaveRun, error.hint) })
@@ -101,22 +101,22 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
 }
 
 /** Rewords an RPC error in terms of the store. A read is never reported as possibly done. */
-export function inWordsOfStore(error: unknown, asked: AskedFor, words = STORE_GROUP): unknown {
-  const reworded = error instanceof RpcError ? reword(error, asked, words) : error
+export function inWordsOfStore(error: unknown, asked: AskedFor, wording = STORE_GROUP): unknown {
+  const reworded = error instanceof RpcError ? reword(error, asked, wording) : error
   return asked === 'read' ? notDone(reworded) : reworded
 }
 
-function reword(error: RpcError, asked: AskedFor, words: GroupWords): RpcError {
+function reword(error: RpcError, asked: AskedFor, wording: GroupWording): RpcError {
   const { outcome, code, status, fault, versions, cause, mayHaveRun } = error
-  const why = error.why(words.theGroup)
-  const message = outcome === 'unknown' ? `${words.theGroup} did not answer: ${why}` : why
+  const why = error.why(wording.theGroup)
+  const message = outcome === 'unknown' ? `${wording.theGroup} did not answer: ${why}` : why
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
     mayHaveRun && asked !== 'read'
       ? UNSURE[asked]
       : outcome === 'unknown'
         ? hintFor(false, undefined)
-        : (known ?? OWN.get(code) ?? hintsFor(words)[outcome])
+        : (known ?? OWN.get(code) ?? hintsFor(wording)[outcome])
   return new RpcError(outcome, code, message, {
     status,
     fault,

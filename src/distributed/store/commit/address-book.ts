@@ -13,13 +13,16 @@ const ADDRESSES_MAX = 32
 
 const keyOf = ({ address, port }: StorePlace): string => `${address} ${port}`
 /** A text that is equal for equal sets of addresses. */
-export const addressesText = (places: readonly StorePlace[]): string => places.map(keyOf).sort().join()
+export const addressesText = (stores: readonly StorePlace[]): string => stores.map(keyOf).sort().join()
 
-const lacksAny = (known: readonly StorePlace[], places: readonly StorePlace[]): boolean =>
-  places.some(({ address, port }) => !known.some(one => one.address === address && one.port === port))
+const lacksAny = (known: readonly StorePlace[], stores: readonly StorePlace[]): boolean =>
+  stores.some(({ address, port }) => !known.some(one => one.address === address && one.port === port))
 
 const merged = (newer: readonly StorePlace[], older: readonly StorePlace[]): StorePlace[] =>
-  [...new Map([...newer, ...older].map(place => [keyOf(place), place])).values()].slice(0, ADDRESSES_MAX)
+  [...new Map([...newer, ...older].map(storeAddress => [keyOf(storeAddress), storeAddress])).values()].slice(
+    0,
+    ADDRESSES_MAX,
+  )
 
 export class AddressBook {
   private readonly store: () => Store
@@ -38,30 +41,30 @@ export class AddressBook {
   }
 
   /** The newest address comes first. */
-  placesOf(cluster: bigint): readonly StorePlace[] {
+  addressesOf(cluster: bigint): readonly StorePlace[] {
     const logged = this.store().joint.placesOf(cluster)
     const learned = this.learned.get(cluster) ?? []
     if (logged.length === 0) return learned
     return lacksAny(logged, learned) ? merged(learned, logged) : logged
   }
 
-  /** @param places - addresses of that store @returns whether any is new */
-  learn(cluster: bigint, places: readonly StorePlace[]): boolean {
-    const known = this.placesOf(cluster)
-    if (!lacksAny(known, places)) return false
-    this.learned.setNewest(cluster, merged(places, known))
+  /** @param stores - addresses of that store @returns whether any is new */
+  learn(cluster: bigint, stores: readonly StorePlace[]): boolean {
+    const known = this.addressesOf(cluster)
+    if (!lacksAny(known, stores)) return false
+    this.learned.setNewest(cluster, merged(stores, known))
     return true
   }
 
   /** Makes new addresses of a store durable. */
   async save(cluster: bigint): Promise<void> {
     const { joint, cluster: own } = this.store()
-    const places = this.placesOf(cluster)
+    const stores = this.addressesOf(cluster)
     // A transaction's own records have one address of each store, and only a replicated store announces its members.
-    const isNeeded = cluster !== own && (places.length > 1 || this.isReplicated)
-    if (!isNeeded || !lacksAny(joint.placesOf(cluster), places)) return
-    await joint.keepPlaces(cluster, places)
-    if (!lacksAny(places, this.placesOf(cluster))) this.learned.delete(cluster)
+    const isNeeded = cluster !== own && (stores.length > 1 || this.isReplicated)
+    if (!isNeeded || !lacksAny(joint.placesOf(cluster), stores)) return
+    await joint.saveAddresses(cluster, stores)
+    if (!lacksAny(stores, this.addressesOf(cluster))) this.learned.delete(cluster)
     this.trim().catch(() => {})
   }
 
@@ -74,7 +77,7 @@ export class AddressBook {
         const { joint } = this.store()
         const excess = joint.knownStores.slice(0, -STORES_MAX)
         if (excess.length === 0) return
-        await Promise.all(excess.map(cluster => joint.forgetPlaces(cluster)))
+        await Promise.all(excess.map(cluster => joint.forgetAddresses(cluster)))
       }
     } finally {
       this.isTrimming = false

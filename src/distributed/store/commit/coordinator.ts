@@ -113,9 +113,9 @@ export class Coordinator {
     plan.stage = 'voting'
     const { leadership } = store
     const atMs = this.options.wallMs()
-    const places = writers.map(part => part.store)
+    const stores = writers.map(part => part.store)
     const question = (participant: bigint, change: Change): Prepare => {
-      const others = places.filter(({ cluster }) => cluster !== participant)
+      const others = stores.filter(({ cluster }) => cluster !== participant)
       return { id, participant, coordinator, others, change, atMs }
     }
     await this.ask(plan, writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
@@ -131,7 +131,7 @@ export class Coordinator {
       throw error
     }
     const isKept = plan.isAskedFor && (writers.length > 0 || !isReadOnly(own.txn))
-    const commit = { id, change: own, participants: isKept ? [...places, coordinator] : places, atMs }
+    const commit = { id, change: own, participants: isKept ? [...stores, coordinator] : stores, atMs }
     // Refuse if another member has led meanwhile: not knowing this transaction, it may have reported it as aborted.
     refuseIf(store.leadership !== leadership, 'not-leader')
     plan.stage = 'proposed'
@@ -204,12 +204,12 @@ export class Coordinator {
     this.sending.add(name)
     try {
       const left = this.waitsFor(commit)
-      const outcome = await Promise.all(left.map(place => this.sendOutcome(place, id, true)))
+      const outcome = await Promise.all(left.map(storeAddress => this.sendOutcome(storeAddress, id, true)))
       const still = left.filter((_, at) => !outcome[at])
       this.unconfirmed.set(name, still)
       if (still.length > 0) return
       const { joint, cluster } = this.options.store()
-      const isAskedFor = participants.some(place => place.cluster === cluster)
+      const isAskedFor = participants.some(storeAddress => storeAddress.cluster === cluster)
       await (isAskedFor ? joint.keepOnlyDecision(id) : joint.forget(id))
       this.unconfirmed.delete(name)
     } catch {
@@ -219,10 +219,14 @@ export class Coordinator {
     }
   }
 
-  private async sendOutcome(place: StorePlace, id: Uint8Array, isCommitted: boolean): Promise<boolean> {
+  private async sendOutcome(
+    storeAddress: StorePlace,
+    id: Uint8Array,
+    isCommitted: boolean,
+  ): Promise<boolean> {
     try {
-      const peer = await this.options.peerAt(place)
-      const decide = { id, participant: place.cluster, isCommitted, byHand: false }
+      const peer = await this.options.peerAt(storeAddress)
+      const decide = { id, participant: storeAddress.cluster, isCommitted, byHand: false }
       return (await peer.decide(decide)) === ''
     } catch {
       return false
@@ -232,7 +236,10 @@ export class Coordinator {
   /** The participants that have not received a commit. */
   waitsFor({ id, participants }: Commit): readonly StorePlace[] {
     const { cluster } = this.options.store()
-    return this.unconfirmed.get(txnName(id)) ?? participants.filter(place => place.cluster !== cluster)
+    return (
+      this.unconfirmed.get(txnName(id)) ??
+      participants.filter(storeAddress => storeAddress.cluster !== cluster)
+    )
   }
 
   /**

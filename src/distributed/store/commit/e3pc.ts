@@ -82,9 +82,9 @@ const reply = (site: E3pcSite, to: number, message: E3pcMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
 const broadcast = (site: E3pcSite, message: E3pcMessage): readonly Envelope<E3pcMessage>[] =>
   toAll(site.self, allOf(site.count), message)
-const at = (site: E3pcSite, kept: Partial<E3pcRecord>): E3pcSite => ({
+const at = (site: E3pcSite, stored: Partial<E3pcRecord>): E3pcSite => ({
   ...site,
-  kept: { ...site.kept, ...kept },
+  kept: { ...site.kept, ...stored },
 })
 
 /** Starts the protocol at site 0. */
@@ -100,46 +100,46 @@ function decide(site: E3pcSite, phase: 'committed' | 'aborted'): Result {
 
 /** Makes this site the coordinator, after a period without messages. Called again if no decision results. */
 export function elect(site: E3pcSite): Result {
-  const { self, count, kept } = site
+  const { self, count, kept: stored } = site
   if (isDecided(site)) return stay(site)
   // Aborting is safe: no site can commit before this site has voted, or before site 0 has prepared.
-  if (kept.phase === 'idle' || (self === 0 && kept.phase === 'waiting')) return decide(site, 'aborted')
-  const round = kept.elected + 1 + ((((self - kept.elected - 1) % count) + count) % count)
-  const { attempt, phase } = kept
+  if (stored.phase === 'idle' || (self === 0 && stored.phase === 'waiting')) return decide(site, 'aborted')
+  const round = stored.elected + 1 + ((((self - stored.elected - 1) % count) + count) % count)
+  const { attempt, phase } = stored
   const task = { wants: 'states' as const, answered: setOf(self), round, attempt, phase }
   return stay({ ...at(site, { elected: round }), task }, broadcast(site, { kind: 'elect', round }))
 }
 
 export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>): Result {
-  const { kept } = site
+  const { kept: stored } = site
   if (message.kind === 'decided')
     return isDecided(site) ? stay(site) : stay({ ...at(site, { phase: message.phase }), task: null })
-  if (kept.phase === 'committed' || kept.phase === 'aborted')
-    return reply(site, from, { kind: 'decided', phase: kept.phase })
+  if (stored.phase === 'committed' || stored.phase === 'aborted')
+    return reply(site, from, { kind: 'decided', phase: stored.phase })
   // The other sites went ahead before this one voted. A missing vote counts as a no.
-  if (kept.phase === 'idle' && message.kind !== 'vote?') return decide(site, 'aborted')
+  if (stored.phase === 'idle' && message.kind !== 'vote?') return decide(site, 'aborted')
   switch (message.kind) {
     case 'vote?':
-      if (kept.phase !== 'idle') return stay(site)
+      if (stored.phase !== 'idle') return stay(site)
       if (site.isWilling) return reply(at(site, { phase: 'waiting' }), from, { kind: 'yes' })
       return reply(at(site, { phase: 'aborted' }), from, { kind: 'no' })
     case 'no':
       return site.task?.wants === 'votes' ? decide(site, 'aborted') : stay(site)
     case 'elect': {
       const { round } = message
-      if (round <= kept.elected) return reply(site, from, { kind: 'late', elected: kept.elected })
-      const { phase, attempt } = kept
+      if (round <= stored.elected) return reply(site, from, { kind: 'late', elected: stored.elected })
+      const { phase, attempt } = stored
       const next = { ...at(site, { elected: round }), task: null }
       return reply(next, from, { kind: 'state', round, phase, attempt })
     }
     case 'prepare': {
       const { round, phase } = message
-      if (round < kept.elected) return reply(site, from, { kind: 'late', elected: kept.elected })
+      if (round < stored.elected) return reply(site, from, { kind: 'late', elected: stored.elected })
       const next = { ...at(site, { phase, elected: round, attempt: round }), task: null }
       return reply(next, from, { kind: 'ready', round })
     }
     case 'late':
-      if (message.elected <= kept.elected) return stay(site)
+      if (message.elected <= stored.elected) return stay(site)
       return stay({ ...at(site, { elected: message.elected }), task: null })
     case 'yes':
     case 'state':

@@ -56,16 +56,16 @@ export class LinkedPeer implements StorePeer {
     return this.link.isMissing && this.time.clock.now() >= after(this.usedAt, milliseconds(UNUSED_MS))
   }
 
-  get places(): readonly MemberAddress[] {
-    return this.link.places
+  get endpoints(): readonly MemberAddress[] {
+    return this.link.endpoints
   }
 
   private get timed(): { readonly timeoutMs: number } {
     return { timeoutMs: TIMEOUT_MS + CALL_ROUND_TRIPS * this.link.roundTripMs }
   }
 
-  learn(places: readonly MemberAddress[]): void {
-    for (const place of places) this.link.learn(place)
+  learn(endpoints: readonly MemberAddress[]): void {
+    for (const endpoint of endpoints) this.link.learn(endpoint)
   }
 
   private async ask<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
@@ -79,7 +79,7 @@ export class LinkedPeer implements StorePeer {
       } catch (error) {
         const hints = this.addresses.hints()
         this.learn(hints)
-        const hasOthers = hints.length > 1 || link.places.length > 1
+        const hasOthers = hints.length > 1 || link.endpoints.length > 1
         const isElecting = error instanceof StoreRefusal && error.reason === 'not-leader'
         const end = after(began, milliseconds(ELECTION_MS + SEARCH_ROUND_TRIPS * link.roundTripMs))
         if (!(hasOthers || isElecting) || !isTemporary(error) || link.isClosed || time.clock.now() >= end)
@@ -94,16 +94,17 @@ export class LinkedPeer implements StorePeer {
     const { introduced } = this
     this.usedAt = this.time.clock.now()
     const all = await this.addresses.introduction(clusters)
-    const stores = all.filter(places => introduced.get(places[0]!.cluster) !== addressesText(places))
+    const stores = all.filter(stores => introduced.get(stores[0]!.cluster) !== addressesText(stores))
     if (stores.length === 0) return
     const reply = await this.ask(api => api.introduce(stores.flat(), this.timed))
     if (reply.refusal !== '') throw new StoreRefusal(reply.refusal)
-    for (const places of stores) introduced.set(places[0]!.cluster, addressesText(places))
+    for (const storeAddresses of stores)
+      introduced.set(storeAddresses[0]!.cluster, addressesText(storeAddresses))
   }
 
   /** A store that refuses the introduction gives its reason when it votes. */
-  private async introduceForVote(places: readonly StorePlace[]): Promise<void> {
-    await this.introduce(places.map(({ cluster }) => cluster)).catch(error => {
+  private async introduceForVote(stores: readonly StorePlace[]): Promise<void> {
+    await this.introduce(stores.map(({ cluster }) => cluster)).catch(error => {
       if (isTemporary(error) || error instanceof TooOld) throw error
     })
   }

@@ -18,8 +18,8 @@ export function txnMark(id: Uint8Array, text: string, step: string, after: reado
   }
 }
 
-export const addressesOf = (places: readonly StorePlace[]): string =>
-  places.map(({ address }) => address).join(' and ')
+export const addressesOf = (stores: readonly StorePlace[]): string =>
+  stores.map(({ address }) => address).join(' and ')
 
 // ---- stores that decide among themselves
 

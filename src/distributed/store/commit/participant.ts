@@ -165,7 +165,9 @@ export class Participant {
 
   /** @returns whether another participant knew the decision */
   private async askOthers({ id, coordinator, others }: Question): Promise<boolean> {
-    const answers = await Promise.all(others.map(place => this.outcomeAt(place, id, coordinator.cluster)))
+    const answers = await Promise.all(
+      others.map(storeAddress => this.outcomeAt(storeAddress, id, coordinator.cluster)),
+    )
     const at = answers.findIndex(answer => answer === Outcome.COMMITTED || answer === Outcome.ABORTED)
     if (at === -1) return false
     const outcome = answers[at] as Outcome
@@ -176,9 +178,13 @@ export class Participant {
   }
 
   /** @returns the outcome, or a text that says why there is none */
-  private async outcomeAt(place: StorePlace, id: Uint8Array, coordinator: bigint): Promise<Outcome | string> {
+  private async outcomeAt(
+    storeAddress: StorePlace,
+    id: Uint8Array,
+    coordinator: bigint,
+  ): Promise<Outcome | string> {
     try {
-      return await (await this.options.peerAt(place)).outcome({ id, coordinator })
+      return await (await this.options.peerAt(storeAddress)).outcome({ id, coordinator })
     } catch (error) {
       return (error as Error).message
     }

@@ -61,15 +61,15 @@ export class CommitPeers {
   }
 
   /** @throws StoreRefusal `no-link` if the address is one of the kernel's; any other error if no member answers */
-  async at(place: StorePlace): Promise<StorePeer> {
-    this.learn([place])
+  async at(storeAddress: StorePlace): Promise<StorePeer> {
+    this.learn([storeAddress])
     try {
-      return await this.peerOf(place.cluster)
+      return await this.peerOf(storeAddress.cluster)
     } catch (error) {
-      const address = parseAddress(place.address)
+      const address = parseAddress(storeAddress.address)
       const { code } = error as StackError
       const hasNoRoute = code === 'ERR_NETWORK_UNREACHABLE'
-      if (code === 'ERR_TIMED_OUT') void this.connectDistant(place.cluster)
+      if (code === 'ERR_TIMED_OUT') void this.connectDistant(storeAddress.cluster)
       refuseIf(
         this.options.isOnKernel && (hasNoRoute || (address !== null && isLoopback(address))),
         'no-link',
@@ -108,9 +108,9 @@ export class CommitPeers {
   }
 
   private async open(cluster: bigint, timeoutMs: number): Promise<LinkedPeer> {
-    const link = await LeaderLink.connect(this.host, this.placesOf(cluster), { cluster, timeoutMs })
+    const link = await LeaderLink.connect(this.host, this.addressesOf(cluster), { cluster, timeoutMs })
     return new LinkedPeer(link, this.host.runtime, {
-      hints: () => this.placesOf(cluster),
+      hints: () => this.addressesOf(cluster),
       introduction: clusters => this.introduction(cluster, clusters),
     })
   }
@@ -121,9 +121,9 @@ export class CommitPeers {
     if (this.peers.size > STORES_MAX) this.drop(oldest!)
   }
 
-  private placesOf(cluster: bigint): readonly StorePlace[] {
+  private addressesOf(cluster: bigint): readonly StorePlace[] {
     const { store, members } = this.options
-    if (members === null || cluster !== store().cluster) return this.book.placesOf(cluster)
+    if (members === null || cluster !== store().cluster) return this.book.addressesOf(cluster)
     return members().map(({ name, address, port }) => ({ cluster, name, address, port }))
   }
 
@@ -134,14 +134,14 @@ export class CommitPeers {
     await this.book.save(to)
     return clusters
       .filter(cluster => cluster !== to)
-      .map(cluster => this.placesOf(cluster))
-      .filter(places => places.length > 1 || (members !== null && places[0]?.cluster === store().cluster))
+      .map(cluster => this.addressesOf(cluster))
+      .filter(stores => stores.length > 1 || (members !== null && stores[0]?.cluster === store().cluster))
   }
 
   /** Notes addresses of any stores. @throws StoreRefusal unless this member leads */
-  learn(places: readonly StorePlace[]): void {
-    for (const cluster of new Set(places.map(place => place.cluster))) {
-      const some = places.filter(place => place.cluster === cluster)
+  learn(stores: readonly StorePlace[]): void {
+    for (const cluster of new Set(stores.map(storeAddress => storeAddress.cluster))) {
+      const some = stores.filter(store => store.cluster === cluster)
       if (this.book.learn(cluster, some)) this.withPeer(cluster, peer => peer.learn(some))
     }
   }
@@ -151,20 +151,21 @@ export class CommitPeers {
    * @param given - the store at an address with the cluster 0 is asked for its id
    */
   async keep(given: readonly StorePlace[]): Promise<void> {
-    const places: StorePlace[] = []
-    for (const place of given) places.push(place.cluster === 0n ? await this.identified(place) : place)
-    this.learn(places)
-    await Promise.all([...new Set(places.map(({ cluster }) => cluster))].map(one => this.book.save(one)))
+    const stores: StorePlace[] = []
+    for (const storeAddress of given)
+      stores.push(storeAddress.cluster === 0n ? await this.identified(storeAddress) : storeAddress)
+    this.learn(stores)
+    await Promise.all([...new Set(stores.map(({ cluster }) => cluster))].map(one => this.book.save(one)))
   }
 
   /** @throws StoreRefusal `store-missing`, `not-awaited` */
-  private async identified(place: StorePlace): Promise<StorePlace> {
+  private async identified(storeAddress: StorePlace): Promise<StorePlace> {
     let link: LeaderLink | null = null
     let found: StorePlace
     try {
-      link = await LeaderLink.connect(this.host, [place], { timeoutMs: TIMEOUT_MS })
+      link = await LeaderLink.connect(this.host, [storeAddress], { timeoutMs: TIMEOUT_MS })
       const { cluster, name } = await link.call('answer', api => api.members({ timeoutMs: TIMEOUT_MS }))
-      found = { ...place, cluster, name }
+      found = { ...storeAddress, cluster, name }
     } catch {
       throw new StoreRefusal('store-missing')
     } finally {
@@ -180,10 +181,10 @@ export class CommitPeers {
     for (const cluster of this.peers.keys())
       this.withPeer(cluster, peer => {
         if (peer.isAbandoned) return this.drop(cluster)
-        const name = this.placesOf(cluster)[0]?.name ?? ''
+        const name = this.addressesOf(cluster)[0]?.name ?? ''
         this.book.learn(
           cluster,
-          peer.places.map(place => ({ ...place, cluster, name })),
+          peer.endpoints.map(endpoint => ({ ...endpoint, cluster, name })),
         )
       })
     const { clusters } = this.book
@@ -193,7 +194,7 @@ export class CommitPeers {
   }
 
   private announce(own: bigint, clusters: ReadonlySet<bigint>): void {
-    const members = addressesText(this.placesOf(own))
+    const members = addressesText(this.addressesOf(own))
     if (members !== this.announced.members) this.announced = { members, to: new Map() }
     const { to } = this.announced
     for (const cluster of to.keys()) if (!clusters.has(cluster)) to.delete(cluster)

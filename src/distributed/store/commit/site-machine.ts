@@ -29,7 +29,7 @@ export interface SiteMachine {
 export interface SiteProtocol {
   start(self: number, count: number, isWilling: boolean): SiteMachine
   /** Continues from the state that a store kept. */
-  restart(kept: SiteState): SiteMachine
+  restart(site: SiteState): SiteMachine
   /** The message with which a site announces the decision. */
   decision(isCommitted: boolean): SiteBody
 }
@@ -84,7 +84,7 @@ const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
   begin: e3pc.begin,
   receive: e3pc.receive,
   goOn: e3pc.elect,
-  kept: ({ kept }) => kept,
+  kept: ({ kept: stored }) => stored,
   write: message => {
     if (message.kind !== 'late') return { ...NOTHING, ...message }
     return { ...NOTHING, kind: message.kind, round: message.elected }
@@ -119,8 +119,11 @@ const isPhase = (text: string): text is e3pc.E3pcPhase => e3pc.PHASES.includes(t
 export const E3PC: SiteProtocol = {
   start: (self, count, isWilling) => new RuledSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),
   restart: ({ self, sites, phase, elected, attempt }) => {
-    const kept = { phase: phase as e3pc.E3pcPhase, elected, attempt }
-    return new RuledSite(E3PC_RULES, e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept }))
+    const stored = { phase: phase as e3pc.E3pcPhase, elected, attempt }
+    return new RuledSite(
+      E3PC_RULES,
+      e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept: stored }),
+    )
   },
   decision: isCommitted =>
     E3PC_RULES.write({ kind: 'decided', phase: isCommitted ? 'committed' : 'aborted' }),

@@ -21,4 +21,4 @@ export interface StorePeer {
   status(): Awaitable<unknown>
 }
 
-export type PeerAt = (place: StorePlace) => Promise<StorePeer>
+export type PeerAt = (storeAddress: StorePlace) => Promise<StorePeer>

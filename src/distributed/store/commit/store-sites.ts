@@ -145,10 +145,10 @@ export class StoreSites {
    * @returns how long that took, in ms
    * @throws StoreRefusal if a store cannot be reached
    */
-  private async connect(places: readonly StorePlace[]): Promise<number> {
+  private async connect(stores: readonly StorePlace[]): Promise<number> {
     const { clock, peerAt } = this.options
     const began = clock.now()
-    await Promise.all(places.map(place => peerAt(place))).catch(error => {
+    await Promise.all(stores.map(storeAddress => peerAt(storeAddress))).catch(error => {
       throw error instanceof StoreRefusal && error.reason === 'no-link' ? error : new StoreRefusal('aborted')
     })
     return Math.round((clock.now() - began) / 1_000)
@@ -240,8 +240,8 @@ export class StoreSites {
     const live = this.live.get(txnName(id))
     if (live !== undefined && this.isCurrent(live)) return live
     this.live.delete(txnName(id))
-    const kept = this.options.store().joint.siteOf(id)
-    return kept === undefined ? null : this.add(kept, this.protocol(kept.protocol).restart(kept))
+    const site = this.options.store().joint.siteOf(id)
+    return site === undefined ? null : this.add(site, this.protocol(site.protocol).restart(site))
   }
 
   private isCurrent({ loadedAt: [store, leadership] }: Live): boolean {
@@ -398,7 +398,7 @@ export class StoreSites {
   }
 
   /** Resumes stalled sites. Called periodically. */
-  lookAgain(): void {
+  resumeStalled(): void {
     for (const [name, live] of this.live) if (!this.isCurrent(live)) this.live.delete(name)
     for (const site of this.options.store().joint.sites)
       if (!this.live.has(txnName(site.id))) this.add(site, this.protocol(site.protocol).restart(site))
@@ -434,16 +434,17 @@ export class StoreSites {
     const probeMs = Math.max(PROBE_MS, SLOWEST_TIMES * live.slowestMs)
     const answers = await Promise.all(
       sites.map(
-        async (place, at) =>
-          at === self || (await Promise.race([this.timed(live, this.answers(place)), this.pause(probeMs)])),
+        async (storeAddress, at) =>
+          at === self ||
+          (await Promise.race([this.timed(live, this.answers(storeAddress)), this.pause(probeMs)])),
       ),
     )
     return setOf(...answers.flatMap((isThere, at) => (isThere ? [at] : []))) & ~live.restarted
   }
 
-  private async answers(place: StorePlace): Promise<boolean> {
+  private async answers(storeAddress: StorePlace): Promise<boolean> {
     try {
-      await (await this.options.peerAt(place)).status()
+      await (await this.options.peerAt(storeAddress)).status()
       return true
     } catch {
       return false

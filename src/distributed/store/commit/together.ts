@@ -75,8 +75,10 @@ function signalOf(shares: readonly Share[]): AbortSignal | undefined {
 
 /** The addresses of all members of these stores, as far as their clients know them. */
 const membersOf = (stores: readonly StoreClient[]): StorePlace[] =>
-  stores.flatMap(({ place, api }) =>
-    place === null ? [] : (api.joints?.places ?? [place]).map(member => ({ ...place, ...member })),
+  stores.flatMap(({ place: storeAddress, api }) =>
+    storeAddress === null
+      ? []
+      : (api.joints?.places ?? [storeAddress]).map(member => ({ ...storeAddress, ...member })),
   )
 
 /** Protocols by which stores decide among themselves; see `e3pc.ts` and `three-phase.ts`. */
@@ -193,7 +195,7 @@ async function runSteps<T>(steps: (...txns: Transaction[]) => Awaitable<T>, txns
 
 /** @throws StackError `ERR_BAD_ARGUMENT` if the stores could not reach each other at the addresses that this program has */
 function partsOf(shares: readonly Share[]): Part[] {
-  const parts = shares.map(([store, txn]) => ({ store: placeOf(store), change: txn.finish() }))
+  const parts = shares.map(([store, txn]) => ({ store: endpointOf(store), change: txn.finish() }))
   const own = parts.find(({ store }) => isOwn(store.address))
   if (own !== undefined && !parts.every(({ store }) => isOwn(store.address)))
     throw new StackError(
@@ -211,8 +213,8 @@ function isOwn(address: string): boolean {
   return parsed !== null && isLoopback(parsed)
 }
 
-function placeOf({ place }: StoreClient) {
-  if (place !== null) return place
+function endpointOf({ place: storeAddress }: StoreClient) {
+  if (storeAddress !== null) return storeAddress
   throw new StackError('ERR_BAD_ARGUMENT', 'this store takes no part in transactions over several', {
     hint: 'stores that nodes keep do, by connectStore(); etcd and the store of one program do not',
   })

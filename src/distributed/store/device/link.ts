@@ -37,19 +37,22 @@ export class DeviceLink {
     this.electionMs = electionMs
   }
 
-  async ask({ cluster, place, number }: QuorumDeviceAddress, question: Question): Promise<Answer | null> {
+  async ask(
+    { cluster, place: endpoint, number }: QuorumDeviceAddress,
+    question: Question,
+  ): Promise<Answer | null> {
     try {
-      const device = await this.deviceAt(place, number)
+      const device = await this.deviceAt(endpoint, number)
       const answer = await device.ask({ cluster, number, seen: this.seen, question })
       this.seen = Math.max(this.seen, answer.revision)
       this.reportTrouble(
         answer.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
-        place,
+        endpoint,
       )
       return answer
     } catch (error) {
       const isLate = error instanceof RpcError && error.code === 'ERR_TIMED_OUT'
-      this.reportTrouble(`${(error as Error).message}${isLate ? `. ${IF_FAR}` : ''}`, place)
+      this.reportTrouble(`${(error as Error).message}${isLate ? `. ${IF_FAR}` : ''}`, endpoint)
       // Drop the connection. If its host is dead it would back off for minutes, while a new connection reaches the
       // device as soon as the host is back.
       this.close()
@@ -57,19 +60,19 @@ export class DeviceLink {
     }
   }
 
-  private deviceAt(place: string, number: number): Promise<QuorumDevice> {
-    const key = `${number} ${place}`
+  private deviceAt(endpoint: string, number: number): Promise<QuorumDevice> {
+    const key = `${number} ${endpoint}`
     if (this.device?.key === key) return this.device.open
     this.close()
     if (this.key !== key) this.seen = 0
     this.key = key
-    this.device = { key, open: this.open(place) }
+    this.device = { key, open: this.open(endpoint) }
     return this.device.open
   }
 
   /** Probes a prospective device without changing its state. @throws StackError if it cannot serve as a device */
-  async try(place: string, cluster: bigint): Promise<void> {
-    const device = await this.open(place)
+  async try(endpoint: string, cluster: bigint): Promise<void> {
+    const device = await this.open(endpoint)
     try {
       await device.ask({ cluster, number: 0, seen: 0, question: { kind: QuestionKind.LOOK } })
     } finally {
@@ -77,19 +80,19 @@ export class DeviceLink {
     }
   }
 
-  private async open(place: string): Promise<QuorumDevice> {
-    if (place.startsWith('/')) return new DeviceFolder(this.disk, place, this.host.runtime.identity)
-    const [address = place, port = WITNESS_PORT] = splitHostPort(place)
+  private async open(endpoint: string): Promise<QuorumDevice> {
+    if (endpoint.startsWith('/')) return new DeviceFolder(this.disk, endpoint, this.host.runtime.identity)
+    const [address = endpoint, port = WITNESS_PORT] = splitHostPort(endpoint)
     return RemoteWitness.at(this.host, address, Number(port), this.electionMs)
   }
 
   /** Logs each change of the device's health once, so that a failure is known before the device is needed. */
-  private reportTrouble(trouble: string | null, place: string): void {
+  private reportTrouble(trouble: string | null, endpoint: string): void {
     if ((trouble !== null) === this.isSilent) return
     this.isSilent = trouble !== null
     const { runtime } = this.host
-    if (trouble === null) runtime.event('info', 'witness.back', `the quorum device ${place} votes`)
-    else runtime.event('warn', 'witness.silent', `the quorum device ${place} gives no vote: ${trouble}`)
+    if (trouble === null) runtime.event('info', 'witness.back', `the quorum device ${endpoint} votes`)
+    else runtime.event('warn', 'witness.silent', `the quorum device ${endpoint} gives no vote: ${trouble}`)
   }
 
   close(): void {

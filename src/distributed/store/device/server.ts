@@ -103,9 +103,9 @@ export class WitnessServer {
     })
     // A witness that was upgraded from 0.7.0 has no `from`, and does not know its members' addresses. Until it gets one,
     // their cluster's random id stands in for it.
-    const kept = new Set(await disk.list(directory))
+    const retained = new Set(await disk.list(directory))
     const isKnownKey = (cluster: bigint): boolean =>
-      gate.from.length === 0 && (witness.has(cluster) || kept.has(folderName(cluster)))
+      gate.from.length === 0 && (witness.has(cluster) || retained.has(folderName(cluster)))
     const server = new RpcServer(host, {
       onError,
       gate,

@@ -11,17 +11,17 @@ export type DeviceTrouble =
 /** @returns null if there is no problem */
 export async function troubleOf(
   link: DeviceLink,
-  place: string,
+  endpoint: string,
   cluster: bigint,
 ): Promise<DeviceTrouble | null> {
   try {
-    await link.try(place, cluster)
+    await link.try(endpoint, cluster)
     return null
   } catch (error) {
     // The witness logs the reason on its own node.
     if (error instanceof RpcError && error.status === 'SYSTEM_ERR') return 'witness-unwritable'
     if (isShutOut(error)) return 'witness-closed'
-    if (!place.startsWith('/')) return 'witness-unreachable'
+    if (!endpoint.startsWith('/')) return 'witness-unreachable'
     const code = error instanceof StackError ? error.code : null
     if (code === 'ERR_NOT_FOUND') return 'witness-missing'
     return code === 'ERR_BAD_CONFIG' ? 'witness-taken' : 'witness-unwritable'

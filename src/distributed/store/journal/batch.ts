@@ -33,7 +33,7 @@ export class Batch {
   started!: Promise<void>
   start!: () => void
   private readonly salt: number
-  private readonly places: { segment: number; start: number; end: number }[] = []
+  private readonly locations: { segment: number; start: number; end: number }[] = []
 
   constructor(salt: number, last: ChainEnd, before: LogState) {
     this.salt = salt
@@ -51,7 +51,7 @@ export class Batch {
 
   /** Resets this batch to follow `last`. */
   follow(last: Batch, before: LogState): void {
-    this.size = this.count = this.places.length = 0
+    this.size = this.count = this.locations.length = 0
     this.sequence = last.sequence
     this.crc = this.previous = last.crc
     this.before = before
@@ -87,18 +87,18 @@ export class Batch {
   }
 
   /** Returns the location of data in the last record. Its segment is filled in once the batch is written. */
-  place(start: number, end: number): EntryLocation {
-    const place = { segment: -1, start, end }
-    this.places.push(place)
-    return place
+  addLocation(start: number, end: number): EntryLocation {
+    const location = { segment: -1, start, end }
+    this.locations.push(location)
+    return location
   }
 
   /** Updates the entry locations after the batch was written at `start` of a segment. */
   settle(segment: number, start: number): void {
-    for (const place of this.places) {
-      place.segment = segment
-      place.start += start
-      place.end += start
+    for (const location of this.locations) {
+      location.segment = segment
+      location.start += start
+      location.end += start
     }
   }
 }

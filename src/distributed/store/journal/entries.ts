@@ -31,7 +31,7 @@ export interface EntrySource {
 
 /** Entries that are fetched in one read, from the start of the first record to the end of the last one's data. */
 interface Window {
-  readonly places: readonly EntryLocation[]
+  readonly locations: readonly EntryLocation[]
   readonly from: number
   /** Index of the first entry after this window. */
   readonly end: number
@@ -51,8 +51,8 @@ export async function* readEntries(
   for (let window = next; window !== null; window = next ?? windowFrom(source, window.end)) {
     const bytes = await window.bytes
     next = readsAhead ? windowFrom(source, window.end) : null
-    let index = window.end - window.places.length
-    for (const { segment, start, end } of window.places) {
+    let index = window.end - window.locations.length
+    for (const { segment, start, end } of window.locations) {
       const record = readRecord(bytes, start - window.from, source.salt)
       if (record === null) throw recoveryError('J5', `${fileName('log', segment)} is broken at byte ${start}`)
       const data = bytes.subarray(record.start + ENTRY_HEAD_BYTES, end - window.from)
@@ -63,20 +63,20 @@ export async function* readEntries(
 
 /** @returns null if entry `first` is not durable */
 function windowFrom({ index, segments, last }: EntrySource, first: number): Window | null {
-  const places: EntryLocation[] = []
+  const locations: EntryLocation[] = []
   let from = 0
   for (let at = first; at <= last(); at++) {
-    const place = index.placeOf(at)
-    if (place === null) throw new StackError('ERR_NOT_FOUND', `entry ${at} is in a snapshot`)
-    const start = place.start - ENTRY_HEAD_BYTES - RECORD_HEADER_BYTES
-    if (places.length === 0) from = start
-    else if (place.segment !== places[0]!.segment || place.end > from + WINDOW_BYTES) break
-    places.push({ ...place, start })
+    const location = index.locationOf(at)
+    if (location === null) throw new StackError('ERR_NOT_FOUND', `entry ${at} is in a snapshot`)
+    const start = location.start - ENTRY_HEAD_BYTES - RECORD_HEADER_BYTES
+    if (locations.length === 0) from = start
+    else if (location.segment !== locations[0]!.segment || location.end > from + WINDOW_BYTES) break
+    locations.push({ ...location, start })
   }
-  if (places.length === 0) return null
-  const bytes = new Uint8Array(places.at(-1)!.end - from)
-  const read = segments.read(places[0]!.segment, bytes, from).then(() => bytes)
+  if (locations.length === 0) return null
+  const bytes = new Uint8Array(locations.at(-1)!.end - from)
+  const read = segments.read(locations[0]!.segment, bytes, from).then(() => bytes)
   // Avoid an unhandled rejection: the caller that awaits the read gets the error.
   read.catch(() => {})
-  return { places, from, end: first + places.length, bytes: read }
+  return { locations, from, end: first + locations.length, bytes: read }
 }

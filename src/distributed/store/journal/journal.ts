@@ -244,7 +244,7 @@ export class Journal {
     if ('copyTo' in data) data.copyTo(batch.bytes, start + ENTRY_HEAD_BYTES)
     else batch.bytes.set(data, start + ENTRY_HEAD_BYTES)
     batch.seal(KIND_ENTRY, bodyBytes)
-    this.index.add(term, batch.place(start + ENTRY_HEAD_BYTES, start + bodyBytes))
+    this.index.add(term, batch.addLocation(start + ENTRY_HEAD_BYTES, start + bodyBytes))
     return index
   }
 
@@ -427,7 +427,7 @@ export class Journal {
         await disk.remove(this.pathOf(number))
         removed.push(fileName('snapshot', number))
       }
-    const first = this.index.placeOf(this.baseIndex + 1)?.segment ?? -1
+    const first = this.index.locationOf(this.baseIndex + 1)?.segment ?? -1
     const segments = await this.segments.removeBefore(first === -1 ? this.segments.current : first)
     return [...removed, ...segments.map(number => fileName('log', number))]
   }

@@ -37,11 +37,11 @@ export class LogIndex {
   /** The last entry of the damaged log that this one replaced. */
   lost: LogEnd | null = null
   private readonly terms: number[] = []
-  private readonly places: EntryLocation[] = []
+  private readonly locations: EntryLocation[] = []
 
   /** Index of the last entry; 0 if there is none yet. */
   get lastIndex(): number {
-    return this.baseIndex + this.places.length
+    return this.baseIndex + this.locations.length
   }
 
   /** @returns null unless `index` is in the log or is `baseIndex` */
@@ -50,13 +50,13 @@ export class LogIndex {
     return this.terms[index - this.baseIndex - 1] ?? null
   }
 
-  placeOf(index: number): EntryLocation | null {
-    return this.places[index - this.baseIndex - 1] ?? null
+  locationOf(index: number): EntryLocation | null {
+    return this.locations[index - this.baseIndex - 1] ?? null
   }
 
-  add(term: number, place: EntryLocation): void {
+  add(term: number, location: EntryLocation): void {
     this.terms.push(term)
-    this.places.push(place)
+    this.locations.push(location)
   }
 
   /** Discards all entries from `index` on. */
@@ -67,7 +67,7 @@ export class LogIndex {
       this.baseIndex = index - 1
       this.baseTerm = UNKNOWN_TERM
     }
-    this.terms.length = this.places.length = Math.min(this.places.length, index - this.baseIndex - 1)
+    this.terms.length = this.locations.length = Math.min(this.locations.length, index - this.baseIndex - 1)
   }
 
   /**
@@ -77,7 +77,7 @@ export class LogIndex {
     const known = this.termAt(index)
     if (known === term) this.forget(index)
     else {
-      this.terms.length = this.places.length = 0
+      this.terms.length = this.locations.length = 0
       this.baseIndex = index
       this.baseTerm = term
     }
@@ -88,7 +88,7 @@ export class LogIndex {
     const term = this.termAt(index)
     if (term === null || index <= this.baseIndex) return
     this.terms.splice(0, index - this.baseIndex)
-    this.places.splice(0, index - this.baseIndex)
+    this.locations.splice(0, index - this.baseIndex)
     this.baseIndex = index
     this.baseTerm = term
   }

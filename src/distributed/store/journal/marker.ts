@@ -27,7 +27,7 @@ const isSame = (one: JournalMark, other: JournalMark | null): boolean =>
 
 export class Marker {
   private readonly options: MarkerOptions
-  private readonly timer = new Timer(now => this.look(now))
+  private readonly timer = new Timer(now => this.markIfDue(now))
   private file: DiskFile | null = null
   private flushedAt = 0 as Instant
   /** The mark currently on disk. */
@@ -46,7 +46,7 @@ export class Marker {
     if (!this.timer.armed) timers.arm(this.timer, after(this.flushedAt, QUIET))
   }
 
-  private look(now: Instant): void {
+  private markIfDue(now: Instant): void {
     const quietAt = after(this.flushedAt, QUIET)
     if (now < quietAt) this.options.timers!.arm(this.timer, quietAt)
     else void this.write()

@@ -81,7 +81,7 @@ export function putU64(bytes: Uint8Array, at: number, value: number): void {
 /**
  * Writes the header of a record whose body is already in place.
  * @param at - offset of the header
- * @param place - number of earlier records in the same flush
+ * @param position - number of earlier records in the same flush
  * @returns the record's checksum, which the next record refers to
  */
 export function sealRecord(
@@ -89,7 +89,7 @@ export function sealRecord(
   at: number,
   bodyBytes: number,
   kind: number,
-  place: number,
+  position: number,
   sequence: number,
   previous: number,
   salt: number,
@@ -97,7 +97,7 @@ export function sealRecord(
   const end = at + RECORD_HEADER_BYTES + bodyBytes
   putI32le(bytes, at + PREVIOUS, previous)
   putI32le(bytes, at + LENGTH, bodyBytes)
-  putI32le(bytes, at + KIND, kind | (place << 8))
+  putI32le(bytes, at + KIND, kind | (position << 8))
   putU64(bytes, at + SEQUENCE, sequence)
   const check = headerCheck(bytes, at, salt)
   bytes[at + CHECK] = check

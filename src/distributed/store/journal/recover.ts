@@ -50,7 +50,7 @@ export async function* recoveredEntries(
 ): AsyncGenerator<{ readonly at: number; readonly data: Uint8Array }> {
   let loaded: { segment: number; bytes: Uint8Array } | null = null
   for (let at = first; at <= index.lastIndex; at++) {
-    const { segment, start, end } = index.placeOf(at)!
+    const { segment, start, end } = index.locationOf(at)!
     if (loaded === null || loaded.segment !== segment)
       loaded = { segment, bytes: await readWhole(disk, `${folder}/${fileName('log', segment)}`) }
     yield { at, data: loaded.bytes.subarray(start, end) }
@@ -84,13 +84,13 @@ class Recovery {
     const snapshots = numbersOf('snapshot', names)
     if (segments.length === 0 && snapshots.length > 0) throw this.stop('J7', 'there are snapshots and no log')
     let next = this.read(segments[0])
-    for (const [place, number] of segments.entries()) {
-      if (place > 0 && number !== segments[place - 1]! + 1)
+    for (const [position, number] of segments.entries()) {
+      if (position > 0 && number !== segments[position - 1]! + 1)
         throw this.stop('J7', `${fileName('log', number - 1)} is missing`)
       const bytes = await next
       // Read the next segment while this one is processed.
-      next = this.read(segments[place + 1])
-      this.readSegment(number, bytes, place === segments.length - 1)
+      next = this.read(segments[position + 1])
+      this.readSegment(number, bytes, position === segments.length - 1)
     }
     const mark = this.ownMark(found)
     const snapshot = snapshots.length === 0 ? null : await this.joinSnapshot(snapshots.at(-1)!)

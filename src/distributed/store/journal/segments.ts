@@ -6,7 +6,7 @@ import { removeRest, temporaryName } from '../../base/whole-file.ts'
 import { fileName } from './files.ts'
 
 /** Zeros are written in pieces of this size. */
-const PIECE_BYTES = 1024 * 1024
+const CHUNK_BYTES = 1024 * 1024
 
 export class Segments {
   /** Number of the segment being written; 0 for none. */
@@ -75,7 +75,7 @@ export class Segments {
   private async allocate(number: number): Promise<DiskFile> {
     const temporary = temporaryName(this.path(number))
     const file = await this.disk.open(temporary, 'make')
-    const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.segmentBytes))
+    const zeros = new Uint8Array(Math.min(CHUNK_BYTES, this.segmentBytes))
     try {
       for (let at = 0; at < this.segmentBytes; at += zeros.length)
         await file.write(zeros.subarray(0, this.segmentBytes - at), at)

@@ -58,26 +58,26 @@ export class Lease {
   readonly store: StoreClient
   /** The holder's identity, which {@link store} sends with each change. */
   readonly holder: Holder
-  private readonly kept: KeptLease
+  private readonly lease: RenewedLease
   private ending: Promise<void> | null = null
 
   /** @internal */
-  constructor(store: StoreClient, name: string, number: bigint, kept: KeptLease) {
-    this.store = store.under(kept.grant)
+  constructor(store: StoreClient, name: string, number: bigint, lease: RenewedLease) {
+    this.store = store.under(lease.grant)
     this.name = name
     this.number = number
-    this.holder = kept.grant
-    this.kept = kept
+    this.holder = lease.grant
+    this.lease = lease
   }
 
   /** Aborted when the lease ends, before another holder can get it. Stop at once then. */
   get signal(): AbortSignal {
-    return this.kept.signal
+    return this.lease.signal
   }
 
   /** Time left without a renewal; 0 if the lease has ended. */
   get remainingMs(): number {
-    return this.kept.remainingMs
+    return this.lease.remainingMs
   }
 
   /**
@@ -86,7 +86,7 @@ export class Lease {
    * @throws StackError `ERR_TIMED_OUT` if the lease has ended
    */
   check(): void {
-    this.kept.check()
+    this.lease.check()
   }
 
   /**
@@ -96,13 +96,13 @@ export class Lease {
    * @throws StoreRefusal with a savepoint: `rolled-back`, or `release-unknown`, whose `mayHaveRun` is true
    */
   release(options?: StoreCallOptions): Promise<void> {
-    if (options === undefined) return this.end(() => this.kept.commit())
+    if (options === undefined) return this.end(() => this.lease.commit())
     return this.releaseUnder(options)
   }
 
   private async releaseUnder(options: StoreCallOptions): Promise<void> {
     refuseBareSignal('release()', options)
-    const commit = (): Promise<void> => this.end(() => this.kept.commit())
+    const commit = (): Promise<void> => this.end(() => this.lease.commit())
     const signal = options?.signal
     // An earlier call may have sent the release, even if this one's signal is aborted already.
     if (signal?.aborted && this.ending !== null) throw aborted(signal, true)
@@ -114,7 +114,7 @@ export class Lease {
    * cannot be reached does the same when the lease expires. The call waits no longer than the TTL.
    */
   async abandon(): Promise<void> {
-    await this.end(() => this.kept.rollBack()).catch(() => {})
+    await this.end(() => this.lease.rollBack()).catch(() => {})
   }
 
   /**
@@ -126,12 +126,12 @@ export class Lease {
   }
 
   private end(endSavepoint: () => Promise<void>): Promise<void> {
-    const { kept } = this
+    const { lease } = this
     if (this.ending !== null) return this.ending
     // Set before the signal aborts, since its listeners may call `release` again.
     const { promise, resolve: begin } = Promise.withResolvers<void>()
     this.ending = promise
-    begin(keptRunning(kept.time, kept.grant.savepoint ? endSavepoint() : kept.leave()))
+    begin(keptRunning(lease.time, lease.grant.savepoint ? endSavepoint() : lease.leave()))
     return this.ending
   }
 }
@@ -144,7 +144,7 @@ export interface Renewals {
 }
 
 /** Renews a grant until it is released, or the store cannot be reached in time. */
-export class KeptLease {
+export class RenewedLease {
   readonly grant: Grant
   /** Called after each renewal. */
   afterRenewal: (() => void) | null = null

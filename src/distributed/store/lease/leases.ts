@@ -11,7 +11,7 @@ import { entryKey, foundIn, type LeaseEntry, turnQuestion } from '../protocol/qu
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { TxnDone } from '../protocol/store-types.ts'
 import { doneIn } from '../state/replies.ts'
-import { KeptLease, keptRunning, Lease, type LeaseTime } from './lease.ts'
+import { keptRunning, Lease, type LeaseTime, RenewedLease } from './lease.ts'
 import { holdsMark, waitsMark } from './marks.ts'
 import { silenceMsOf, WaitLimits } from './wait-limits.ts'
 
@@ -38,7 +38,7 @@ const EXPIRIES_MAX = 5
 const AFTER_OUTAGE: readonly string[] = ['lease-missing', 'session-lost', 'locked'] satisfies RefusalReason[]
 
 /** One call of `acquire`. */
-interface Wish {
+interface AcquireRequest {
   readonly name: string
   /** Key prefix of the queue. */
   readonly queue: string
@@ -46,7 +46,7 @@ interface Wish {
   readonly limits: WaitLimits
 }
 
-const tooShort = ({ name, options: { ttlMs = TTL_MS } }: Wish): StackError =>
+const tooShort = ({ name, options: { ttlMs = TTL_MS } }: AcquireRequest): StackError =>
   new StackError(
     'ERR_TIMED_OUT',
     `the lease "${name}" expired ${EXPIRIES_MAX} times before it could be renewed: a TTL of ${ttlMs} ms is too short for this store`,
@@ -138,17 +138,17 @@ export class Leases {
     })
   }
 
-  private async waitFor(wish: Wish): Promise<Lease> {
+  private async waitFor(wish: AcquireRequest): Promise<Lease> {
     const { limits } = wish
     for (let expiries = 0; expiries < EXPIRIES_MAX;) {
-      let kept: KeptLease | null = null
+      let lease: RenewedLease | null = null
       try {
-        kept = await this.grant(wish)
-        return await this.waitInLine(wish, kept)
+        lease = await this.grant(wish)
+        return await this.waitInLine(wish, lease)
       } catch (error) {
-        const isOut = kept?.signal.aborted === true
-        expiries = kept?.hasExpiredUnrenewed ? expiries + 1 : 0
-        const left = kept?.leave().catch(() => {})
+        const isOut = lease?.signal.aborted === true
+        expiries = lease?.hasExpiredUnrenewed ? expiries + 1 : 0
+        const left = lease?.leave().catch(() => {})
         if (limits.isOver || !(isOut || this.isAway(error))) {
           if (left !== undefined) await limits.leave(left)
           throw error
@@ -179,12 +179,12 @@ export class Leases {
     }
   }
 
-  private async grant({ name, options, limits }: Wish): Promise<KeptLease> {
+  private async grant({ name, options, limits }: AcquireRequest): Promise<RenewedLease> {
     const { ttlMs = TTL_MS, savepoint = false } = options
     const askedAt = this.time.clock.now()
     const granted = this.store.grant({ ttlMs, savepoint })
     try {
-      return new KeptLease(this.store, this.time, await limits.answer(granted), askedAt, { name })
+      return new RenewedLease(this.store, this.time, await limits.answer(granted), askedAt, { name })
     } catch (error) {
       // The grant may still arrive.
       void granted.then(grant => this.store.api.release(grant)).catch(() => {})
@@ -192,20 +192,23 @@ export class Leases {
     }
   }
 
-  private async waitInLine({ name, queue, options, limits }: Wish, kept: KeptLease): Promise<Lease> {
-    const { lease } = kept.grant
+  private async waitInLine(
+    { name, queue, options, limits }: AcquireRequest,
+    keptLease: RenewedLease,
+  ): Promise<Lease> {
+    const { lease } = keptLease.grant
     const key = entryKey(queue, lease)
-    kept.check()
-    const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), kept.signal)
+    keptLease.check()
+    const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), keptLease.signal)
     const entry = { key: keyOf(key), number }
     for (let awaited: string | null = null; ;)
       try {
-        const { revision, result } = await limits.answer(this.ask(entry, kept), kept.signal)
-        kept.check()
+        const { revision, result } = await limits.answer(this.ask(entry, keptLease), keptLease.signal)
+        keptLease.check()
         options.signal?.throwIfAborted()
         const before = foundIn(result)
         if (before === null) this.time.watcher?.mark(holdsMark(lease, name, number, awaited))
-        if (before === null) return this.held(name, entry, kept)
+        if (before === null) return this.held(name, entry, keptLease)
         if (before.key !== awaited) this.time.watcher?.mark(waitsMark(lease, name, before.key))
         awaited = before.key
         if (limits.isOver)
@@ -220,24 +223,24 @@ export class Leases {
           skip: 0,
           waitMs,
         })
-        if (!(await limits.answer(changes, kept.signal)).isTold) await limits.pause(RETRY_MS)
+        if (!(await limits.answer(changes, keptLease.signal)).isTold) await limits.pause(RETRY_MS)
       } catch (error) {
-        if (limits.isOver || kept.signal.aborted || !this.isAway(error)) throw error
+        if (limits.isOver || keptLease.signal.aborted || !this.isAway(error)) throw error
         await limits.pause(RETRY_MS)
         if (limits.isOver) throw error
       }
   }
 
-  private held(name: string, entry: LeaseEntry, kept: KeptLease): Lease {
+  private held(name: string, entry: LeaseEntry, lease: RenewedLease): Lease {
     // etcd goes on renewing a lease whose entry is gone.
-    kept.afterRenewal = () => void this.ask(entry, kept).catch(() => {})
-    return new Lease(this.store, name, entry.number, kept)
+    lease.afterRenewal = () => void this.ask(entry, lease).catch(() => {})
+    return new Lease(this.store, name, entry.number, lease)
   }
 
   /** Asks for an entry's turn, and ends its lease if it is no longer in line. */
-  private async ask(entry: LeaseEntry, kept: KeptLease): Promise<TxnDone> {
+  private async ask(entry: LeaseEntry, lease: RenewedLease): Promise<TxnDone> {
     const done = doneIn(await this.store.api.txn({ txn: turnQuestion(entry), holder: null, request: null }))
-    if (!done.result.succeeded) kept.lose()
+    if (!done.result.succeeded) lease.lose()
     return done
   }
 

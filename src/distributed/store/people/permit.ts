@@ -39,8 +39,8 @@ export class Permit {
   private readonly keysOf: LeaseKeys
 
   /** @param caller - null if it is anonymous */
-  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys, place: PermitContext = {}) {
-    const { hasTrust = false, isBarred = false } = place
+  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys, context: PermitContext = {}) {
+    const { hasTrust = false, isBarred = false } = context
     const found =
       caller?.kind === 'person' || caller?.kind === 'host' ? people.users.get(caller.name) : undefined
     // A host proves only a DNS name, which must not be enough to become a person who has a password.

@@ -1,6 +1,6 @@
 /** How messages speak of the members that replicate a state: a store, or the group of a state machine. */
 
-export interface GroupWords {
+export interface GroupWording {
   /** As in "another store". */
   readonly noun: string
   /** As in "the store has no leader". */
@@ -18,11 +18,11 @@ export interface GroupWords {
 }
 
 const commandWith =
-  (...flags: string[]): GroupWords['command'] =>
+  (...flags: string[]): GroupWording['command'] =>
   (verb, ...operands) =>
     `"${['putnext cluster', verb, ...flags, ...operands].join(' ')}"`
 
-export const STORE_GROUP: GroupWords = {
+export const STORE_GROUP: GroupWording = {
   noun: 'store',
   theGroup: 'the store',
   thisGroup: 'this store',
@@ -32,12 +32,12 @@ export const STORE_GROUP: GroupWords = {
   command: commandWith(),
 }
 
-/** The words for a state that has a name, from its `StateWords`. */
-export const groupWordsOf = ({
+/** The words for a state that has a name, from its `StateWording`. */
+export const groupWordingOf = ({
   name,
   configKey,
   eventPrefix,
-}: Record<'name' | 'configKey' | 'eventPrefix', string>): GroupWords => ({
+}: Record<'name' | 'configKey' | 'eventPrefix', string>): GroupWording => ({
   noun: 'group',
   theGroup: `the group of ${name}`,
   thisGroup: `the group of ${name}`,

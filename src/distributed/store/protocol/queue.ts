@@ -81,7 +81,7 @@ export function turnQuestion({ key, number }: LeaseEntry, before: bigint = numbe
 }
 
 /** @returns the entry that asks, if the transaction is a {@link turnQuestion}; otherwise null */
-export function askerOf({ compares, success, failure }: Txn): LeaseEntry | null {
+export function requesterOf({ compares, success, failure }: Txn): LeaseEntry | null {
   if (compares.length !== 1 || success.length !== 1 || failure.length > 0) return null
   const [compare, operation] = [compares[0]!, success[0]!]
   if (operation.kind !== OperationKind.RANGE || leaseIn(compare.key) === null) return null

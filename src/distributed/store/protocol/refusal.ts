@@ -2,10 +2,10 @@
 
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { tooOldText, UPGRADE_HINT } from '../../../stack/base/too-old.ts'
-import { type GroupWords, STORE_GROUP } from './group-words.ts'
+import { type GroupWording, STORE_GROUP } from './group-words.ts'
 
 /** A text of the shared replication takes the words for its group. */
-type Wording = string | ((words: GroupWords) => string)
+type Wording = string | ((wording: GroupWording) => string)
 
 export const REFUSALS = {
   'key-empty': ['ERR_BAD_ARGUMENT', 'a key has at least one byte'],
@@ -82,11 +82,11 @@ export const REFUSALS = {
   'session-full': ['ERR_BUSY', 'too many answers are kept that the client has not settled'],
   'disk-full': [
     'ERR_DISK_FULL',
-    words => `the disk of ${words.theGroup} is full; what was under way may have been done`,
+    wording => `the disk of ${wording.theGroup} is full; what was under way may have been done`,
   ],
   'member-older': [
     'ERR_NOT_SUPPORTED',
-    words => `that node runs an older version, which does not know all that ${words.thisGroup} uses`,
+    wording => `that node runs an older version, which does not know all that ${wording.thisGroup} uses`,
   ],
   'upgrade-needed': [
     'ERR_NOT_SUPPORTED',
@@ -94,53 +94,57 @@ export const REFUSALS = {
   ],
   reopening: [
     'ERR_BUSY',
-    words =>
-      `the disk of ${words.theGroup} refused something, and it is opened anew; what was under way may have been done`,
+    wording =>
+      `the disk of ${wording.theGroup} refused something, and it is opened anew; what was under way may have been done`,
   ],
   'not-leader': [
     'ERR_BUSY',
-    words =>
-      `no member leads ${words.thisGroup} now: that needs a majority of members that can reach each other`,
+    wording =>
+      `no member leads ${wording.thisGroup} now: that needs a majority of members that can reach each other`,
   ],
   'leader-lost': [
     'ERR_BUSY',
-    words => `this member stopped leading its ${words.noun} meanwhile; what was under way may have been done`,
+    wording =>
+      `this member stopped leading its ${wording.noun} meanwhile; what was under way may have been done`,
   ],
-  waiting: ['ERR_BUSY', words => `${words.thisGroup} waits to be founded, or added to one that is there`],
+  waiting: ['ERR_BUSY', wording => `${wording.thisGroup} waits to be founded, or added to one that is there`],
   'one-node': ['ERR_NOT_SUPPORTED', 'one node has this store alone'],
-  'founded-before': ['ERR_ALREADY', words => `this node belongs to a ${words.noun} already`],
+  'founded-before': ['ERR_ALREADY', wording => `this node belongs to a ${wording.noun} already`],
   'member-taken': [
     'ERR_CONFLICT',
-    words => `that node belongs to another ${words.noun}, or was removed from this one`,
+    wording => `that node belongs to another ${wording.noun}, or was removed from this one`,
   ],
-  'member-missing': ['ERR_NOT_FOUND', words => `that node is not a member of ${words.thisGroup}`],
-  'member-unreachable': ['ERR_TIMED_OUT', words => `no ${words.noun} answers there`],
+  'member-missing': ['ERR_NOT_FOUND', wording => `that node is not a member of ${wording.thisGroup}`],
+  'member-unreachable': ['ERR_TIMED_OUT', wording => `no ${wording.noun} answers there`],
   'member-closed': ['ERR_ACCESS', 'that node does not admit the member that leads'],
   'member-silent': ['ERR_TIMED_OUT', 'that member does not answer, so it cannot lead'],
   'member-late': ['ERR_TIMED_OUT', 'that member did not take over: it is too slow, or lacks something'],
-  'member-name': ['ERR_ALREADY', words => `${words.thisGroup} has another member of that name`],
+  'member-name': ['ERR_ALREADY', wording => `${wording.thisGroup} has another member of that name`],
   'member-ambiguous': [
     'ERR_BAD_ARGUMENT',
-    words => `several members of ${words.thisGroup} have that name or address`,
+    wording => `several members of ${wording.thisGroup} have that name or address`,
   ],
   'member-upgrade': ['ERR_NOT_SUPPORTED', tooOldText('the leader')],
   'store-upgrade': ['ERR_NOT_SUPPORTED', tooOldText('another store of the transaction')],
   'member-learner': ['ERR_BUSY', 'that member has no vote yet, so it cannot lead'],
-  'members-full': ['ERR_BUSY', words => `${words.thisGroup} has 64 members, and cannot have more`],
-  'members-busy': ['ERR_BUSY', words => `the members of ${words.thisGroup} are changing`],
+  'members-full': ['ERR_BUSY', wording => `${wording.thisGroup} has 64 members, and cannot have more`],
+  'members-busy': ['ERR_BUSY', wording => `the members of ${wording.thisGroup} are changing`],
   'members-down': [
     'ERR_BUSY',
     'the members that would be left have no majority: too many of them do not answer, or lack something',
   ],
   'witness-missing': ['ERR_NOT_FOUND', 'the member that leads finds no such folder for a quorum device'],
-  'witness-taken': ['ERR_BAD_CONFIG', words => `that folder is the quorum device of another ${words.noun}`],
+  'witness-taken': [
+    'ERR_BAD_CONFIG',
+    wording => `that folder is the quorum device of another ${wording.noun}`,
+  ],
   'witness-unwritable': [
     'ERR_ACCESS',
     "that quorum device cannot write to its folder: it is read-only, full, no folder, or another user's",
   ],
   'witness-unreachable': ['ERR_TIMED_OUT', 'no quorum device answers the member that leads at that address'],
   'witness-closed': ['ERR_ACCESS', 'that witness does not admit the member that leads'],
-  'last-member': ['ERR_BAD_ARGUMENT', words => `that is the last member of ${words.thisGroup}`],
+  'last-member': ['ERR_BAD_ARGUMENT', wording => `that is the last member of ${wording.thisGroup}`],
   'too-deep': ['ERR_BAD_ARGUMENT', 'transactions are nested too deeply'],
   'txn-too-long': ['ERR_MSG_TOO_LONG', 'a transaction has 4 MiB at most, less 16 KiB'],
   'answer-too-long': ['ERR_MSG_TOO_LONG', 'the answer to this transaction would be too long'],
@@ -209,7 +213,7 @@ export const REFUSALS = {
 } as const satisfies Readonly<Record<string, readonly [code: ErrorCode, text: Wording]>>
 
 const HINTS = new Map<string, Wording>([
-  ['disk-full', words => `make room on that disk: ${words.theGroup} goes on by itself`],
+  ['disk-full', wording => `make room on that disk: ${wording.theGroup} goes on by itself`],
   ['rolled-back', 'acquire the lease again, and repeat the work'],
   ['release-unknown', 'acquire the lease again, and read whether the changes are there'],
   ['lease-lost', 'stop what is done under it, and acquire it again'],
@@ -277,8 +281,8 @@ const HINTS = new Map<string, Wording>([
   ['etcd-access', 'let Putnext have a cluster without authentication'],
   [
     'waiting',
-    words =>
-      `${words.command('found')} begins a ${words.noun}, and ${words.command('add')} takes this node into one`,
+    wording =>
+      `${wording.command('found')} begins a ${wording.noun}, and ${wording.command('add')} takes this node into one`,
   ],
   [
     'one-node',
@@ -288,34 +292,38 @@ const HINTS = new Map<string, Wording>([
   ['member-taken', 'stop it, remove its directory, if its data may be deleted, and start it again'],
   [
     'not-leader',
-    words =>
-      `start members, or repair the network between them: ${words.command('members')} lists the members, and the event ${words.eventPrefix}.no-leader in their logs says why`,
+    wording =>
+      `start members, or repair the network between them: ${wording.command('members')} lists the members, and the event ${wording.eventPrefix}.no-leader in their logs says why`,
   ],
   ['leader-lost', 'read whether it was done, and do it again if not: another member leads in a moment'],
   ['reopening', 'read whether it was done, and do it again if not, in a moment'],
   ['session-lost', 'read whether it was done, and connect anew'],
-  ['member-missing', words => `${words.command('members')} lists the members`],
-  ['member-unreachable', words => `look at the address, and whether that node has ${words.aMember}`],
+  ['member-missing', wording => `${wording.command('members')} lists the members`],
+  ['member-unreachable', wording => `look at the address, and whether that node has ${wording.aMember}`],
   [
     'member-silent',
-    words => `start it, or choose another one: ${words.command('members')} shows which members answer`,
+    wording => `start it, or choose another one: ${wording.command('members')} shows which members answer`,
   ],
   [
     'member-late',
-    words => `try again when ${words.command('members')} shows it without "behind", or choose another one`,
+    wording =>
+      `try again when ${wording.command('members')} shows it without "behind", or choose another one`,
   ],
-  ['member-name', words => `remove that one first; or give the new one another "name" in ${words.configKey}`],
-  ['member-ambiguous', words => `give the ID of one: ${words.command('members')} shows the IDs`],
+  [
+    'member-name',
+    wording => `remove that one first; or give the new one another "name" in ${wording.configKey}`,
+  ],
+  ['member-ambiguous', wording => `give the ID of one: ${wording.command('members')} shows the IDs`],
   ['member-upgrade', UPGRADE_HINT],
   ['member-older', UPGRADE_HINT],
   ['store-upgrade', UPGRADE_HINT],
   ['member-learner', 'wait until it has caught up, or choose another one'],
-  ['members-full', words => `remove one first: ${words.command('members')} lists the members`],
+  ['members-full', wording => `remove one first: ${wording.command('members')} lists the members`],
   ['members-busy', 'try again in a moment'],
   [
     'members-down',
-    words =>
-      `nothing was changed: start those that are down, and wait until ${words.command('members')} shows no member behind; or remove them first`,
+    wording =>
+      `nothing was changed: start those that are down, and wait until ${wording.command('members')} shows no member behind; or remove them first`,
   ],
   [
     'member-closed',
@@ -323,7 +331,7 @@ const HINTS = new Map<string, Wording>([
   ],
   ['witness-closed', 'list the members in services.witness of that node, as in "from: [10.0.0.0/24]"'],
   ['witness-missing', 'make it, or mount it, on all members'],
-  ['witness-taken', words => `name a folder of its own for each ${words.noun}`],
+  ['witness-taken', wording => `name a folder of its own for each ${wording.noun}`],
   ['witness-unwritable', 'make room there, or let the user of the node write to it, then try again'],
   [
     'witness-unreachable',
@@ -331,7 +339,7 @@ const HINTS = new Map<string, Wording>([
   ],
   [
     'last-member',
-    words => `to end a ${words.noun} that is not needed, stop its node and remove its directory`,
+    wording => `to end a ${wording.noun} that is not needed, stop its node and remove its directory`,
   ],
 ])
 
@@ -369,7 +377,7 @@ export class StoreRefusal extends StackError {
   readonly revision: bigint | null
   /** The refusal as stores send it to each other and to their clients. */
   readonly told: string
-  readonly #words: GroupWords
+  readonly #words: GroupWording
 
   /**
    * @param reported - the refusal in the form that stores send, as in {@link told}
@@ -400,7 +408,7 @@ export class StoreRefusal extends StackError {
   }
 
   /** How it speaks of the group that refused. @internal */
-  get words(): GroupWords {
+  get words(): GroupWording {
     return this.#words
   }
 }

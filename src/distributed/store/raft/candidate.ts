@@ -54,7 +54,7 @@ export class Candidate {
     outbox.askDevice(this.asked)
   }
 
-  deviceSaid(question: Question, answer: Answer | null): void {
+  onDeviceAnswer(question: Question, answer: Answer | null): void {
     if (question !== this.asked || question.kind !== QuestionKind.VOTE) return
     if (answer?.verdict === Verdict.YES) this.helped = question.vote.votes
   }

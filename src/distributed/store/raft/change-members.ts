@@ -32,8 +32,8 @@ export function changed(before: Members, change: MembersChange): Members {
 }
 
 /** Returns a new quorum device record. `asOfEntry` later sets its `number` and `since` from the log entry's index. */
-const begun = (place: string | null): Witness | null =>
-  place === null ? null : { place, number: 0, holders: [], since: 0 }
+const begun = (endpoint: string | null): Witness | null =>
+  endpoint === null ? null : { place: endpoint, number: 0, holders: [], since: 0 }
 
 const differences = (some: readonly bigint[], others: readonly bigint[]): number =>
   some.filter(id => !others.includes(id)).length

@@ -108,7 +108,7 @@ export interface ElectionObserver {
   stands(isReal: boolean, isTransfer: boolean): void
   answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void
   counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void
-  deviceSaid(question: Question, answer: Answer | null): void
+  onDeviceAnswer(question: Question, answer: Answer | null): void
   leads(): void
   /** Called before the role and the term change. @param sender - the member whose message caused this */
   follows(term: number, leader: bigint | null, sender: bigint | null): void
@@ -134,7 +134,7 @@ export interface RaftOutput {
   readonly toProbe: readonly bigint[]
   /**
    * Requests for the quorum device of `members.witness`, to send once the current log and vote are durable. Pass each
-   * answer to `deviceSaid()`.
+   * answer to `onDeviceAnswer()`.
    */
   readonly toDevice: readonly Question[]
 }

@@ -45,7 +45,7 @@ import {
 } from './raft-types.ts'
 import { FORGOTTEN, Standing } from './standing.ts'
 
-const LIVES = 0x7fff_ffff
+const INCARNATIONS = 0x7fff_ffff
 
 /**
  * The Raft state machine of one member of a replicated log. The caller supplies the log storage and delivers the
@@ -136,7 +136,7 @@ export class Raft {
       log,
       settings,
       membership,
-      life: 1 + random.below(LIVES),
+      life: 1 + random.below(INCARNATIONS),
       commitIndex: members.index,
     })
     if (mayHaveForgotten === true) log.keepVote({ term: log.vote.term, candidate: FORGOTTEN })
@@ -430,12 +430,12 @@ export class Raft {
    */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
     const { part } = this
-    this.self.observer?.deviceSaid(question, answer)
+    this.self.observer?.onDeviceAnswer(question, answer)
     if (answer?.verdict === Verdict.OLD_TERM && answer.term > this.term)
       return this.follow(answer.term, null, now)
-    if (part.role === 'leader') part.deviceSaid(question, answer, now)
+    if (part.role === 'leader') part.onDeviceAnswer(question, answer, now)
     if (part.role !== 'candidate' || part.hasLost) return
-    part.deviceSaid(question, answer)
+    part.onDeviceAnswer(question, answer)
     this.endCampaign(part, now)
   }
 

@@ -164,7 +164,7 @@ export class ElectionMarks implements ElectionObserver {
     this.got(this.kindOf(isReal, `from ${voter}`, text), text, cause, isYes)
   }
 
-  deviceSaid(question: Question, answer: Answer | null): void {
+  onDeviceAnswer(question: Question, answer: Answer | null): void {
     if (this.target.watcher === null || question.kind === QuestionKind.LOOK) return
     const isYes = answer?.verdict === Verdict.YES
     const isReal = question.kind !== QuestionKind.VOTE || !question.vote.isTrial

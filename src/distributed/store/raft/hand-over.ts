@@ -4,8 +4,8 @@ import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
 import type { Timers } from '../../../stack/base/timers.ts'
 import type { MemberLog } from './member-log.ts'
 
-const PATIENCE_MS = 500
-const LOOK_MS = 1
+const TIMEOUT_MS = 500
+const POLL_MS = 1
 
 /** Resolves when another member leads, when no member can take over, or on timeout. */
 export async function handOver(
@@ -13,7 +13,7 @@ export async function handOver(
   { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
 ): Promise<void> {
   const { core } = log
-  const until = after(clock.now(), milliseconds(PATIENCE_MS))
+  const until = after(clock.now(), milliseconds(TIMEOUT_MS))
   let next: bigint | undefined
   // Stay until the next leader is elected: the others may need this member's vote.
   while (core.role === 'leader' || (next !== undefined && core.leader === null)) {
@@ -27,6 +27,6 @@ export async function handOver(
         log.transferTo(next)
       }
     }
-    await delay({ clock, timers }, LOOK_MS)
+    await delay({ clock, timers }, POLL_MS)
   }
 }

@@ -25,7 +25,7 @@ const SILENT_TIMEOUTS = 1
  * Maximum wait for a message on which to piggyback the commit index. `announceCommit` skips the wait, for example if
  * the change came from a member or through etcd's API.
  */
-const COMMIT_NEWS: Duration = milliseconds(10)
+const COMMIT_NOTICE: Duration = milliseconds(10)
 /** Maximum entries that a learner may lag when it is promoted. With more, it would hold up the others. */
 const PROMOTE_LAG = 10_000
 const NOTHING = new Uint8Array(0)
@@ -52,8 +52,8 @@ export class Leader {
   private readonly witness: WitnessTalk
   private heartbeatAt: Instant
   private isHeartbeatDue = true
-  private commitNewsAt: Instant | null = null
-  private isCommitNewsDue = false
+  private commitNoticeAt: Instant | null = null
+  private isCommitNoticeDue = false
   /** Time from which the followers' silence is measured. */
   private awakeSince: Instant
   /**
@@ -84,9 +84,9 @@ export class Leader {
   }
 
   get pollAt(): Instant {
-    const { commitNewsAt, transfer } = this
+    const { commitNoticeAt, transfer } = this
     let at = Math.min(this.heartbeatAt, this.quietUntil)
-    if (commitNewsAt !== null) at = Math.min(at, commitNewsAt)
+    if (commitNoticeAt !== null) at = Math.min(at, commitNoticeAt)
     if (transfer !== null) at = Math.min(at, transfer.until)
     return at as Instant
   }
@@ -103,7 +103,7 @@ export class Leader {
     if (now > this.heartbeatAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
     if (now >= this.quietUntil) this.giveUp(now)
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
-    if (this.commitNewsAt !== null && now >= this.commitNewsAt) this.isCommitNewsDue = true
+    if (this.commitNoticeAt !== null && now >= this.commitNoticeAt) this.isCommitNoticeDue = true
     if (now >= this.heartbeatAt) this.heartbeat(now)
   }
 
@@ -142,7 +142,7 @@ export class Leader {
   }
 
   /** Handles the quorum device's answer, or its timeout. */
-  deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
+  onDeviceAnswer(question: Question, answer: Answer | null, now: Instant): void {
     this.witness.receiveReply(question, answer, now)
     this.countRounds()
     this.commit(now)
@@ -151,15 +151,15 @@ export class Leader {
 
   /** The next {@link act} sends the commit index to the followers that lack it. */
   announceCommit(): void {
-    this.isCommitNewsDue = true
+    this.isCommitNoticeDue = true
   }
 
   /** Sends all pending messages. */
   act(): void {
     this.rounds.leave(this.isHeartbeatDue)
-    this.replication.send(this.rounds.reported, this.isCommitNewsDue)
-    if (this.isHeartbeatDue || this.isCommitNewsDue) this.commitNewsAt = null
-    this.isHeartbeatDue = this.isCommitNewsDue = false
+    this.replication.send(this.rounds.reported, this.isCommitNoticeDue)
+    if (this.isHeartbeatDue || this.isCommitNoticeDue) this.commitNoticeAt = null
+    this.isHeartbeatDue = this.isCommitNoticeDue = false
   }
 
   flushed(now: Instant): void {
@@ -172,7 +172,7 @@ export class Leader {
     const peer = this.replication.peer(from)
     const { isAccepted, index, term, round } = appended
     if (peer === undefined || index > this.self.log.lastIndex || peer.isOutdated(appended)) return
-    this.noticeLife(peer, appended)
+    this.noteIncarnation(peer, appended)
     if (round > peer.answeredRound) {
       peer.answered(round, now)
       this.countRounds()
@@ -187,7 +187,7 @@ export class Leader {
     this.handOver()
   }
 
-  private noticeLife(peer: RaftPeer, appended: Appended): void {
+  private noteIncarnation(peer: RaftPeer, appended: Appended): void {
     const { forgot } = appended
     if (forgot === peer.forgot) return
     if (forgot !== 0) peer.forget(forgot, this.self.log.append(this.self.term, NOTHING), this.rounds.reported)
@@ -217,7 +217,7 @@ export class Leader {
       'a leader commits only by an entry of its own term',
     )
     this.self.commitUpTo(index)
-    this.commitNewsAt ??= after(now, COMMIT_NEWS)
+    this.commitNoticeAt ??= after(now, COMMIT_NOTICE)
     if (this.isChanging) this.finishChange()
   }
 
@@ -245,7 +245,7 @@ export class Leader {
 
   /** Steps down, and names a successor, so that the others need not wait for an election timeout. */
   resign(): void {
-    this.isCommitNewsDue = true
+    this.isCommitNoticeDue = true
     this.act()
     const successor = this.replication.successor
     if (successor !== undefined) this.askToTakeOver(successor.id)

@@ -281,12 +281,12 @@ export class Links implements Others {
   }
 
   private linkTo(member: Member): Link {
-    const place = `${member.address} ${member.port}`
+    const endpoint = `${member.address} ${member.port}`
     const known = this.links.get(member.id)
-    if (known?.place === place) return known
+    if (known?.place === endpoint) return known
     if (known !== undefined) drop(known)
     const link = {
-      place,
+      place: endpoint,
       line: this.lineTo(member, () => this.options.onUnreachable(member.id)),
       bypass: this.lineTo(member, () => {}),
       slowness: new Lasting(milliseconds(SLOW_MS)),
@@ -379,8 +379,8 @@ export class Links implements Others {
     return witness === null || cluster === 0n ? null : this.device.ask({ ...witness, cluster }, question)
   }
 
-  tryDevice(place: string): Promise<DeviceTrouble | null> {
-    return troubleOf(this.device, place, this.options.cluster())
+  tryDevice(endpoint: string): Promise<DeviceTrouble | null> {
+    return troubleOf(this.device, endpoint, this.options.cluster())
   }
 
   close(): void {

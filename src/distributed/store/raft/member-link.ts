@@ -50,14 +50,14 @@ export class MemberLink {
   roundTripMs = 0
   answeredAt: Instant | null = null
   private readonly options: MemberLinkOptions
-  private readonly patience: Patience
+  private readonly timeouts: Patience
   private current: Connection | null = null
   /** An earlier connection whose answers are still awaited. */
   private overdue: Connection | null = null
 
   constructor(options: MemberLinkOptions) {
     this.options = options
-    this.patience = new Patience(options.roundTripMsMax)
+    this.timeouts = new Patience(options.roundTripMsMax)
   }
 
   /** The number of unanswered calls on the connection that the next call takes. */
@@ -129,14 +129,14 @@ export class MemberLink {
 
   private isSilent(connection: Connection): boolean {
     if (connection.calls.size === 0) return false
-    return this.msSince(connection.silentSince) > this.patience.limitMs(oldestBytesOf(connection))
+    return this.msSince(connection.silentSince) > this.timeouts.limitMs(oldestBytesOf(connection))
   }
 
   /** Only one silent connection is kept. What the other has not sent would take bandwidth from the next one. */
   private setAside(silent: Connection): void {
     const { overdue } = this
     const keepsOlder = overdue !== null && this.mayAnswerFirst(overdue, silent)
-    this.patience.missed(oldestBytesOf(silent))
+    this.timeouts.missed(oldestBytesOf(silent))
     this.current = null
     this.overdue = keepsOlder ? overdue : silent
     const other = keepsOlder ? silent : overdue
@@ -166,7 +166,7 @@ export class MemberLink {
       this.closeOverdueIfIdle()
     }
     if (connection !== this.current) return false
-    this.patience.answered(bytes, this.msSince(at), this.msSince(connection.silentSince))
+    this.timeouts.answered(bytes, this.msSince(at), this.msSince(connection.silentSince))
     this.answeredAt = connection.silentSince = this.options.clock.now()
     connection.hasAnswered = true
     return true

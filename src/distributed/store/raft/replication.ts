@@ -104,12 +104,12 @@ export class Replication {
   }
 
   /** Sends new entries to each member, and at least a heartbeat if all must learn of a new round or commit index. */
-  send(round: number, isCommitNews: boolean): void {
+  send(round: number, isCommitNotice: boolean): void {
     const isNewRound = round > this.round
     this.round = round
     this.latest = null
     for (const peer of this.peers.values()) {
-      const isBehind = isCommitNews && peer.reportedCommit < this.self.commitIndex
+      const isBehind = isCommitNotice && peer.reportedCommit < this.self.commitIndex
       if (!this.sendEntries(peer) && (isNewRound || isBehind)) this.sendHeartbeat(peer)
     }
   }

@@ -21,7 +21,7 @@ const MISSING_TIMEOUTS = 0.5
 /** Round trip from which a voter that answers counts as missing. After two timeouts the leader would step down. */
 const DISTANT_TIMEOUTS = 1.5
 /** Interval between checks of the device, in election timeouts, so that its failure is known before it is needed. */
-const LOOK_TIMEOUTS = 10
+const PROBE_TIMEOUTS = 10
 
 export class WitnessTalk {
   private readonly self: Standing
@@ -30,7 +30,7 @@ export class WitnessTalk {
   private asked: Question | null = null
   /** The log's last index when the device was found empty; null if it is not known to be empty. */
   private emptyAt: number | null = null
-  private lookAt = 0
+  private probeAt = 0
   private restUntil = 0
   /** Number of the device that this state refers to. */
   private number: number | null = null
@@ -97,7 +97,7 @@ export class WitnessTalk {
   private begin(number: number): void {
     this.number = number
     this.asked = this.emptyAt = null
-    this.lookAt = this.restUntil = 0
+    this.probeAt = this.restUntil = 0
   }
 
   /** Sends the device any request that is due. */
@@ -110,9 +110,9 @@ export class WitnessTalk {
     if (hold !== null) {
       if (this.asked?.kind === QuestionKind.HOLD && this.asked.hold.last.subterm === witness.since) return
       this.asked = { kind: QuestionKind.HOLD, hold }
-    } else if (this.asked === null && now >= this.lookAt) this.asked = { kind: QuestionKind.LOOK }
+    } else if (this.asked === null && now >= this.probeAt) this.asked = { kind: QuestionKind.LOOK }
     else return
-    this.lookAt = now + LOOK_TIMEOUTS * this.self.settings.electionTimeout
+    this.probeAt = now + PROBE_TIMEOUTS * this.self.settings.electionTimeout
     this.self.outbox.askDevice(this.asked)
   }
 

@@ -5,7 +5,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { ANEW, isOfJournal, refuseIncomplete } from '../journal/files.ts'
-import type { StateWords } from './replicated-state.ts'
+import type { StateWording } from './replicated-state.ts'
 
 /** The first file that a journal creates. If it is the only file, a new one may start in the folder. */
 const LOCK = 'lock'
@@ -17,7 +17,7 @@ const hasJournal = (names: readonly string[]): boolean =>
 export async function canBootstrap(
   disk: Disk,
   folder: string,
-  { noun, initHint }: StateWords,
+  { noun, initHint }: StateWording,
 ): Promise<boolean> {
   let names: string[]
   try {
@@ -42,7 +42,7 @@ export async function canBootstrap(
  * Allows a new journal to start in an existing folder.
  * @throws StackError `ERR_ALREADY` if the folder has a journal; `ERR_NOT_FOUND`
  */
-export async function allowBootstrap(disk: Disk, folder: string, { noun }: StateWords): Promise<void> {
+export async function allowBootstrap(disk: Disk, folder: string, { noun }: StateWording): Promise<void> {
   if (hasJournal(await disk.list(folder)))
     throw new StackError('ERR_ALREADY', `${folder} has a ${noun} already`, { hint: 'start its node' })
   await (await disk.lock(`${folder}/${LOCK}`)).release()

@@ -39,29 +39,29 @@ const ASK_US = 500_000
 export interface CallBackOptions {
   /** Null while the log is closed. */
   own(): { readonly cluster: bigint; readonly self: bigint } | null
-  placeOf(member: bigint): LeaderTold | undefined
+  endpointOf(member: bigint): LeaderTold | undefined
   /** Called with the address from which a member calls. */
   onFound(member: bigint, address: string): void
 }
 
 export class CallBacks {
   private readonly host: SocketHost
-  private readonly place: CallBackOptions
+  private readonly options: CallBackOptions
   /** The numbers of the open questions. */
   private readonly asking = new Map<bigint, bigint>()
   private readonly askedAt = new BoundedMap<bigint, number>(2 * MEMBERS)
   private readonly answering = new Set<bigint>()
 
-  constructor(host: SocketHost, place: CallBackOptions) {
+  constructor(host: SocketHost, options: CallBackOptions) {
     this.host = host
-    this.place = place
+    this.options = options
   }
 
   /** Call it when the gate has refused a caller that says that it is this member. */
   async check(member: bigint, address: string): Promise<void> {
     const { clock, identity } = this.host.runtime
     const isTooSoon = clock.now() < (this.askedAt.get(member) ?? Number.NEGATIVE_INFINITY) + ASK_US
-    if (isTooSoon || this.asking.has(member) || this.place.placeOf(member) === undefined) return
+    if (isTooSoon || this.asking.has(member) || this.options.endpointOf(member) === undefined) return
     const number = randomId(identity)
     this.asking.set(member, number)
     this.askedAt.setNewest(member, clock.now())
@@ -69,7 +69,7 @@ export class CallBacks {
       await this.call(member, 'ask', number)
     } catch (error) {
       // A member that runs 0.7.0 cannot call back, and must keep its vote during an upgrade.
-      if (error instanceof RpcError && error.status === 'PROG_UNAVAIL') this.place.onFound(member, address)
+      if (error instanceof RpcError && error.status === 'PROG_UNAVAIL') this.options.onFound(member, address)
     } finally {
       this.asking.delete(member)
     }
@@ -84,15 +84,15 @@ export class CallBacks {
         this.answering.delete(from)
       },
       answer: ({ from, number }: CallBackTicket, { peer }: { readonly peer: string }): void => {
-        if (this.asking.get(from) === number) this.place.onFound(from, peerAddress(peer))
+        if (this.asking.get(from) === number) this.options.onFound(from, peerAddress(peer))
       },
     })
   }
 
   private async call(member: bigint, name: keyof typeof procedures, number: bigint): Promise<void> {
-    const [own, place] = [this.place.own(), this.place.placeOf(member)]
-    if (own === null || place === undefined) return
-    const { address, port } = place
+    const [own, endpoint] = [this.options.own(), this.options.endpointOf(member)]
+    if (own === null || endpoint === undefined) return
+    const { address, port } = endpoint
     const client = await RpcClient.connect(this.host, {
       ...{ address, port, transport: 'tcp', lazy: true, persistent: false },
       ...{ timeoutMs: CALL_MS, serverRule: RAFT_RULE },

@@ -18,7 +18,7 @@ export class KnownMembers {
   private readonly ask: (member: LeaderTold) => Promise<MembersTold>
   /** The last list of this member's own log, which also counts while that is being reopened. */
   private own: MembersTold | null = null
-  private readonly heard = new Map<bigint, { readonly at: number; readonly told: MembersTold }>()
+  private readonly heard = new Map<bigint, { readonly at: number; readonly report: MembersTold }>()
   /** The address from which each member last called. */
   private readonly senders = new BoundedMap<bigint, { readonly at: number; readonly address: string }>(
     2 * MEMBERS,
@@ -30,15 +30,15 @@ export class KnownMembers {
     this.ask = ask
   }
 
-  /** @param told - from this member's log; null while that is closed */
-  update(told: MembersTold | null): MembersTold | null {
-    return (this.own = told ?? this.own)
+  /** @param report - from this member's log; null while that is closed */
+  update(report: MembersTold | null): MembersTold | null {
+    return (this.own = report ?? this.own)
   }
 
   addresses(): string[] {
     const now = this.clock.now()
     for (const [id, { at }] of this.heard) if (now > at + HEARD_US) this.heard.delete(id)
-    const heard = [...this.heard.values()].flatMap(({ told }) => addressesIn(told))
+    const heard = [...this.heard.values()].flatMap(({ report }) => addressesIn(report))
     for (const [id, { at }] of this.senders)
       if (now > at + HEARD_US && !this.own?.members.some(one => one.id === id)) this.senders.delete(id)
     return [...addressesIn(this.own), ...heard, ...[...this.senders.values()].map(({ address }) => address)]
@@ -53,9 +53,9 @@ export class KnownMembers {
   }
 
   /** A member's place in this member's log, or else in another's. */
-  placeOf(member: bigint): LeaderTold | undefined {
-    const lists = [this.own, ...[...this.heard.values()].map(({ told }) => told)]
-    return lists.flatMap(told => told?.members ?? []).find(({ id }) => id === member)
+  endpointOf(member: bigint): LeaderTold | undefined {
+    const lists = [this.own, ...[...this.heard.values()].map(({ report }) => report)]
+    return lists.flatMap(report => report?.members ?? []).find(({ id }) => id === member)
   }
 
   /** Call it when a caller was refused. The answers come in time for a member's next attempt. */
@@ -66,10 +66,11 @@ export class KnownMembers {
     this.askedAt = at
     for (const member of own.members.filter(({ id }) => id !== own.self))
       this.ask(member).then(
-        told => told.cluster === own.cluster && this.heard.set(member.id, { at, told }),
+        report => report.cluster === own.cluster && this.heard.set(member.id, { at, report }),
         () => {},
       )
   }
 }
 
-const addressesIn = (told: MembersTold | null): string[] => told?.members.map(({ address }) => address) ?? []
+const addressesIn = (report: MembersTold | null): string[] =>
+  report?.members.map(({ address }) => address) ?? []

@@ -11,7 +11,7 @@ export const formerSelves = ({ all }: Members, { id, name, address }: Member): r
   all.filter(one => one.id !== id && one.name === name && one.address === address).map(one => one.id)
 
 /** The members that {@link roomFor} lets a node replace if they are silent. */
-export function inWayOf(members: Members, node: Member): readonly Member[] {
+export function replaceableBy(members: Members, node: Member): readonly Member[] {
   const spare = members.all.length < MEMBERS ? [] : learnersOf(members)
   return members.all.filter(one => one.id !== node.id && (one.name === node.name || spare.includes(one)))
 }
@@ -26,11 +26,11 @@ export function roomFor(
   node: Member,
   isSilent: IsSilent,
 ): readonly bigint[] | 'member-name' | 'members-full' {
-  const isAtPlace = (one: Member): boolean => one.address === node.address && one.port === node.port
+  const hasSameEndpoint = (one: Member): boolean => one.address === node.address && one.port === node.port
   // The node itself has just answered at its address, so no other member runs there.
-  const isDead = (one: Member): boolean => isAtPlace(one) || isSilent(one.id)
+  const isDead = (one: Member): boolean => hasSameEndpoint(one) || isSilent(one.id)
   const dead = learnersOf(members).filter(one => one.id !== node.id && isDead(one))
-  const displaced = dead.filter(one => one.name === node.name || isAtPlace(one))
+  const displaced = dead.filter(one => one.name === node.name || hasSameEndpoint(one))
   const staying = members.all.filter(one => one.id !== node.id && !displaced.includes(one))
   const isFormerSelf = (one: Member): boolean => one.address === node.address && isDead(one)
   if (staying.some(one => one.name === node.name && !isFormerSelf(one))) return 'member-name'

@@ -20,13 +20,13 @@ import type { MembersChange } from '../raft/core-types.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
 import { askTimeoutMs } from './ask-timeout.ts'
 import { reporterOf } from './events.ts'
-import { formerSelves, inWayOf, learnersOf, roomFor } from './learners.ts'
+import { formerSelves, learnersOf, replaceableBy, roomFor } from './learners.ts'
 import type { Replica } from './replica.ts'
 import type { GroupKind } from './replicated-state.ts'
 
 /** Longest wait for a near quorum device to learn the members, and the time between two looks, in ms. */
 const DEVICE_MS = 2_000
-const LOOK_MS = 10
+const POLL_MS = 10
 
 export const NOWHERE: LeaderTold = { address: '', port: 0 }
 
@@ -135,20 +135,20 @@ export class ReplicaMembership {
     return left.length === 0 || there * 2 > left.length || (witness !== null && there * 2 === left.length)
   }
 
-  /** @param place - location of the quorum device; empty for none */
-  private async setWitness(replica: Replica, place: string): Promise<void> {
-    if (place === '') return this.enter(replica, { witness: null })
+  /** @param endpoint - location of the quorum device; empty for none */
+  private async setWitness(replica: Replica, endpoint: string): Promise<void> {
+    if (endpoint === '') return this.enter(replica, { witness: null })
     const { clock } = this.host.runtime
     const began = clock.now()
-    const trouble = await replica.tryDevice(place)
+    const trouble = await replica.tryDevice(endpoint)
     // A new leader first waits for half an election timeout. A distant device needs the time of this probe again.
     const waitMs = Math.max(DEVICE_MS, this.electionMs) + (clock.now() - began) / 1_000
     if (trouble === 'witness-unreachable') refuseUnreachable(trouble, rpcTransportOf(this.host))
     if (trouble !== null) refuse(trouble)
-    await this.enter(replica, { witness: place })
+    await this.enter(replica, { witness: endpoint })
     // A leader that died before this would leave the others without the device's vote.
-    for (let ms = 0; ms < waitMs && replica.log.core.awaitsDevice; ms += LOOK_MS)
-      await delay(this.host.runtime, LOOK_MS)
+    for (let ms = 0; ms < waitMs && replica.log.core.awaitsDevice; ms += POLL_MS)
+      await delay(this.host.runtime, POLL_MS)
   }
 
   private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {
@@ -172,7 +172,7 @@ export class ReplicaMembership {
     const level = await this.levelOf({ id, address, port })
     if (level < replica.log.core.members.level) refuse('member-older')
     const node = { id, name, address, port }
-    const dead = await this.deadAmong(replica, inWayOf(replica.log.core.members, node))
+    const dead = await this.deadAmong(replica, replaceableBy(replica.log.core.members, node))
     const displaced = roomFor(
       replica.log.core.members,
       node,

@@ -216,7 +216,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.plain.onApplied?.()
     this.snapshots.logged(bytes)
     if (this.plain.isCatchingUp) return
-    this.snapshots.look()
+    this.snapshots.snapshotIfDue()
     this.supersede()
   }
 

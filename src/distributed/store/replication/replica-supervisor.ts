@@ -50,10 +50,10 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
       },
       options.electionMs,
     )
-    this.known = new KnownMembers(host.runtime.clock, place => this.membership.membersAt(place))
+    this.known = new KnownMembers(host.runtime.clock, endpoint => this.membership.membersAt(endpoint))
     this.callBacks = new CallBacks(host, {
-      own: () => this.told(),
-      placeOf: member => this.known.placeOf(member),
+      own: () => this.membersReport(),
+      endpointOf: member => this.known.endpointOf(member),
       onFound: (member, address) => this.known.met(member, address),
     })
     this.rpc.add(this.callBacks.service)
@@ -96,16 +96,16 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   }
 
   override memberAddresses(): readonly string[] {
-    this.told()
+    this.membersReport()
     return [...super.memberAddresses(), ...this.known.addresses()]
   }
 
-  private told(): MembersTold | null {
+  private membersReport(): MembersTold | null {
     return this.known.update(this.replica?.describeMembers() ?? null)
   }
 
   protected override isOwnId(cluster: bigint): boolean {
-    return cluster !== 0n && cluster === this.told()?.cluster
+    return cluster !== 0n && cluster === this.membersReport()?.cluster
   }
 
   /** A follower relays only to its leader. */

@@ -269,8 +269,8 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   /** @returns why `place` cannot be a quorum device; null if it can */
-  tryDevice(place: string): Promise<DeviceTrouble | null> {
-    return this.links.tryDevice(place)
+  tryDevice(endpoint: string): Promise<DeviceTrouble | null> {
+    return this.links.tryDevice(endpoint)
   }
 
   level(): number {
@@ -416,10 +416,10 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 }
 
-const tooOld = ({ words, level }: GroupKind, used: number): StackError =>
+const tooOld = ({ words: wording, level }: GroupKind, used: number): StackError =>
   new StackError(
     'ERR_NOT_SUPPORTED',
-    `the ${words.noun} uses commands of level ${used}, and this version knows ${level()}`,
+    `the ${wording.noun} uses commands of level ${used}, and this version knows ${level()}`,
     {
       hint: 'start the version that the other members run, or a later one',
     },

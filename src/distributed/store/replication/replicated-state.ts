@@ -31,7 +31,7 @@ import type { Pause } from './scrubber.ts'
 import type { SnapshotterOptions } from './snapshots.ts'
 
 /** How messages and log events speak of a state. */
-export interface StateWords {
+export interface StateWording {
   /** As in "the store goes on". */
   readonly noun: string
   /** As in the event `store.leads`. */
@@ -46,7 +46,7 @@ export interface StateWords {
 
 /** What all members of a group run. */
 export interface GroupKind {
-  readonly words: StateWords
+  readonly words: StateWording
   /** The highest level that this member supports, from 1. The leader raises the log's level to what all support. */
   readonly level: () => number
   /** The error for a log whose level is above {@link level}. The default speaks of versions of Putnext. */

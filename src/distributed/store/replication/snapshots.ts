@@ -72,7 +72,7 @@ export class Snapshotter {
   }
 
   /** Called when commands were applied. A failed snapshot is retried once the log has grown by the same amount again. */
-  look(): void {
+  snapshotIfDue(): void {
     const share = staggered(this.saved.log.position)
     const isLong = this.loggedBytes >= Math.max(this.snapshotBytes, this.savedBytes) * share
     const isDear = this.replayCost - this.savedCost >= Math.max(REPLAY_COST_MIN, this.savedBytes) * share

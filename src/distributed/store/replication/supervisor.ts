@@ -16,7 +16,7 @@ import { RAFT } from '../raft/raft-types.ts'
 import { canBootstrap } from './bootstrap.ts'
 import { CALL_BACK } from './call-back.ts'
 import { reporterOf } from './events.ts'
-import type { ReplicatedState, StateOptions, StateWords } from './replicated-state.ts'
+import type { ReplicatedState, StateOptions, StateWording } from './replicated-state.ts'
 import { Scrubber } from './scrubber.ts'
 import { WatchedDisk } from './watched-disk.ts'
 
@@ -49,7 +49,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   /** Logs an event under this state's prefix and name. */
   readonly report: ReportEvent
   protected readonly host: SocketHost
-  protected readonly words: StateWords
+  protected readonly words: StateWording
   protected readonly disk: WatchedDisk
   private readonly options: MemberSupervisorOptions
   private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
@@ -67,11 +67,11 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   private endReason: string | null = null
   private loggedId = 0n
 
-  constructor(host: SocketHost, words: StateWords, options: MemberSupervisorOptions) {
+  constructor(host: SocketHost, wording: StateWording, options: MemberSupervisorOptions) {
     this.host = host
-    this.words = words
+    this.words = wording
     this.options = options
-    this.report = reporterOf(host, words)
+    this.report = reporterOf(host, wording)
     this.disk = new WatchedDisk({
       disk: options.disk,
       folder: options.folder,
@@ -92,8 +92,8 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
       if (this.state !== null) this.reportError('failed', error)
     }
     const gate = {
-      noun: `the ${words.noun}`,
-      place: options.placeOfFrom ?? words.configKey ?? 'its options',
+      noun: `the ${wording.noun}`,
+      place: options.placeOfFrom ?? wording.configKey ?? 'its options',
       from: options.from,
       members: () => this.memberAddresses(),
       onStranger: () => this.metStranger(),

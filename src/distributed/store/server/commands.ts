@@ -35,7 +35,7 @@ export interface CommandsOptions {
   /** @returns a result that replaces the refusal of an `isPatient` command; null to keep the refusal */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
   /** Called after commands were applied. */
-  readonly onLook: (bytes: number) => void
+  readonly afterApply: (bytes: number) => void
 }
 
 const asItIs: Answer<Applied> = applied => applied
@@ -149,7 +149,7 @@ export class Commands extends Proposals<Pending> {
   }
 
   protected afterBatch(bytes: number): void {
-    this.options.onLook(bytes)
+    this.options.afterApply(bytes)
   }
 
   end(): void {

@@ -44,19 +44,19 @@ const isLoopback = (address: string): boolean => address.startsWith('127.') || a
 
 export class Insiders {
   private readonly host: SocketHost
-  private readonly place: InsidersOptions
+  private readonly options: InsidersOptions
   private readonly proven = new BoundedMap<string, Instant>(4 * MEMBERS)
   private readonly strangers = new WeakMap<CallConnection, boolean>()
   private proveAt = 0 as Instant
   private wasClosed = false
 
-  constructor(host: SocketHost, place: InsidersOptions) {
+  constructor(host: SocketHost, options: InsidersOptions) {
     this.host = host
-    this.place = place
+    this.options = options
   }
 
   admits(context: RpcContext): boolean {
-    this.wasClosed = this.place.people()?.isEnforced ?? this.wasClosed
+    this.wasClosed = this.options.people()?.isEnforced ?? this.wasClosed
     if (!this.wasClosed) return true
     const { connection } = context
     // The sender of a datagram is only a claim.
@@ -73,7 +73,7 @@ export class Insiders {
   }
 
   private isMember(address: string): boolean {
-    if (this.place.group()?.all.some(one => one.address === address)) return true
+    if (this.options.group()?.all.some(one => one.address === address)) return true
     return (this.proven.get(address) ?? 0) > this.host.runtime.clock.now()
   }
 
@@ -89,9 +89,9 @@ export class Insiders {
 
   /** Takes the proofs of other members. */
   get service(): RpcService {
-    const { mac } = this.place
+    const { mac } = this.options
     const prove = (proof: string, context: RpcContext): void => {
-      const [people, group] = [this.place.people(), this.place.group()]
+      const [people, group] = [this.options.people(), this.options.group()]
       if (!people?.isEnforced || group === null || mac === undefined || context.connection === undefined)
         return
       const { tokenKey } = people.saved
@@ -107,10 +107,10 @@ export class Insiders {
 
   /** Sends this member's proofs when they are due. */
   tick(): void {
-    const [people, group, now] = [this.place.people(), this.place.group(), this.host.runtime.clock.now()]
+    const [people, group, now] = [this.options.people(), this.options.group(), this.host.runtime.clock.now()]
     if (!people?.isEnforced || group === null || now < this.proveAt) return
     this.proveAt = after(now, milliseconds(PROVE_MS))
-    const { mac } = this.place
+    const { mac } = this.options
     if (mac === undefined || group.all.every(({ id }) => id !== group.self)) return
     // A member that is down, or too old for proofs, gets the next one.
     for (const member of group.all)

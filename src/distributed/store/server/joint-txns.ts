@@ -30,17 +30,17 @@ const FORGOTTEN_MS = 50
  * The addresses of another store are logged as the participants of a commit that changes nothing. Its id is this tag,
  * which ends in the format's version, and then that store's id.
  */
-const PLACES_TAG = Buffer.from('address1')
+const ADDRESSES_TAG = Buffer.from('address1')
 const NO_CHANGE: Change = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
 
-function placesId(cluster: bigint): Uint8Array {
+function addressesId(cluster: bigint): Uint8Array {
   const id = new Uint8Array(TXN_ID_BYTES)
-  id.set(PLACES_TAG)
-  new DataView(id.buffer).setBigInt64(PLACES_TAG.length, cluster)
+  id.set(ADDRESSES_TAG)
+  new DataView(id.buffer).setBigInt64(ADDRESSES_TAG.length, cluster)
   return id
 }
 
-const isPlacesId = (id: Uint8Array): boolean => PLACES_TAG.every((byte, at) => id[at] === byte)
+const isAddressesId = (id: Uint8Array): boolean => ADDRESSES_TAG.every((byte, at) => id[at] === byte)
 
 export class JointTxns {
   private readonly state: StoreState
@@ -61,7 +61,7 @@ export class JointTxns {
 
   /** Transactions that this store decided to commit, and that some participants may not know of yet. */
   get committed(): readonly Commit[] {
-    return [...this.state.committed.values()].filter(({ id }) => !isPlacesId(id))
+    return [...this.state.committed.values()].filter(({ id }) => !isAddressesId(id))
   }
 
   hasCommitted(id: Uint8Array): boolean {
@@ -128,7 +128,7 @@ export class JointTxns {
   /** Whether a new transaction cannot have this id. */
   isTaken(id: Uint8Array): boolean {
     const { decisions, sites } = this.state
-    return isPlacesId(id) || this.hasCommitted(id) || decisions.has(txnName(id)) || sites.has(txnName(id))
+    return isAddressesId(id) || this.hasCommitted(id) || decisions.has(txnName(id)) || sites.has(txnName(id))
   }
 
   get latestDecided(): Uint8Array {
@@ -147,25 +147,25 @@ export class JointTxns {
       ...this.committed.flatMap(({ participants }) => participants),
       ...this.sites.flatMap(({ sites }) => sites),
       ...this.decided.flatMap(({ byHand }) => byHand?.coordinator ?? []),
-    ].some(place => place.cluster === cluster && cluster !== 0n)
+    ].some(storeAddress => storeAddress.cluster === cluster && cluster !== 0n)
   }
 
   /** The stores whose addresses are logged, the oldest first. */
   get knownStores(): bigint[] {
-    const records = [...this.state.committed.values()].filter(({ id }) => isPlacesId(id))
+    const records = [...this.state.committed.values()].filter(({ id }) => isAddressesId(id))
     return records.map(({ participants }) => participants[0]!.cluster)
   }
 
   placesOf(cluster: bigint): readonly StorePlace[] {
-    return this.state.committed.get(txnName(placesId(cluster)))?.participants ?? []
+    return this.state.committed.get(txnName(addressesId(cluster)))?.participants ?? []
   }
 
-  async keepPlaces(cluster: bigint, places: readonly StorePlace[]): Promise<void> {
-    await this.commit({ id: placesId(cluster), change: NO_CHANGE, participants: places, atMs: 0 })
+  async saveAddresses(cluster: bigint, stores: readonly StorePlace[]): Promise<void> {
+    await this.commit({ id: addressesId(cluster), change: NO_CHANGE, participants: stores, atMs: 0 })
   }
 
-  forgetPlaces(cluster: bigint): Promise<void> {
-    return this.forget(placesId(cluster))
+  forgetAddresses(cluster: bigint): Promise<void> {
+    return this.forget(addressesId(cluster))
   }
 
   /** Replaces the record of this store's own commit by a decision, for a client that may still ask. */

@@ -32,13 +32,18 @@ export class LeaseClock {
   /** Starts a lease's TTL now. After a restart, every lease gets its full TTL again. */
   start({ lease, ttlMs }: Grant): void {
     const deadline = after(this.clock.now(), milliseconds(ttlMs))
-    const entry = { deadline, ttlMs, holder: undefined, timer: new Timer(now => this.look(lease, now)) }
+    const entry = {
+      deadline,
+      ttlMs,
+      holder: undefined,
+      timer: new Timer(now => this.expireIfDue(lease, now)),
+    }
     this.entries.set(lease, entry)
     this.timers.arm(entry.timer, deadline)
   }
 
   /** Expires a lease or re-arms its timer. A renewal only updates the deadline, not the timer. */
-  private look(lease: bigint, now: Instant): void {
+  private expireIfDue(lease: bigint, now: Instant): void {
     const entry = this.entries.get(lease)!
     if (entry.deadline > now) this.timers.arm(entry.timer, entry.deadline)
     else this.onExpired(lease).catch(() => this.retry(entry, lease))

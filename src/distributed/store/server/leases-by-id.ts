@@ -45,7 +45,7 @@ export class LeasesById {
   }
 
   /** @returns null if the lease has ended */
-  look(lease: bigint): LeaseTimed | null {
+  timeToLive(lease: bigint): LeaseTimed | null {
     const logged = this.logged(lease)
     return logged === null || !this.clock.isRunning(lease)
       ? null
@@ -97,6 +97,6 @@ export async function leaseTime(
   // Confirm leadership first: a leader that was replaced without knowing it could give a lease two holders.
   if (!store.isCertain) await store.confirm()
   if (renews) store.leasesById.renew(lease)
-  const { ttlMs = 0, leftMs = 0 } = store.leasesById.look(lease) ?? {}
+  const { ttlMs = 0, leftMs = 0 } = store.leasesById.timeToLive(lease) ?? {}
   return { ttlMs, leftMs, revision: store.revision }
 }

@@ -9,7 +9,7 @@ import { rangeTest } from './watches.ts'
 /** Size limit of one answer; its last change may exceed it. */
 const ANSWER_BYTES = 256 * 1024
 /** Maximum revisions scanned for one reply. */
-const LOOKED_AT_MAX = 100_000
+const SCANNED_MAX = 100_000
 
 export type ChangesCursor = Pick<ChangesRequest, 'key' | 'end' | 'since' | 'skip'>
 
@@ -19,19 +19,19 @@ export function changesFrom(history: History, { skip, since, ...range }: Changes
   const revisions: ChangesOfRevision[] = []
   const isInRange = rangeTest(range)
   let next = since > 0n ? since : history.next
-  const last = next + BigInt(LOOKED_AT_MAX)
+  const last = next + BigInt(SCANNED_MAX)
   for (let bytes = 0; next <= history.revision && next < last && bytes < ANSWER_BYTES; next++, skip = 0) {
-    const places = history.placesAt(next)
+    const positions = history.positionsAt(next)
     const changes: KeyRevision[] = []
     let [at, matched] = [0, 0]
-    for (; at < places.length; at++) {
-      if (!isInRange(history.keyOf(places[at]!)) || matched++ < skip) continue
+    for (; at < positions.length; at++) {
+      if (!isInRange(history.keyOf(positions[at]!)) || matched++ < skip) continue
       if (bytes >= ANSWER_BYTES) break
-      const change = history.changeOf(places[at]!)
+      const change = history.changeOf(positions[at]!)
       bytes += weightOfChange(change)
       changes.push(ownedChange(change))
     }
-    const more = at < places.length
+    const more = at < positions.length
     if (changes.length > 0) revisions.push({ revision: next, changes, more })
     if (more) return { next, skip: skip + changes.length, revisions }
   }

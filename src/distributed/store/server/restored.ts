@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../client/client.ts'
-import { lookAsText } from '../client/pages.ts'
+import { readRangeAsText } from '../client/pages.ts'
 import { wantedRange } from '../client/read-options.ts'
 import type { Journal } from '../journal/journal.ts'
 import { readSurvivingLog } from '../journal/survivor.ts'
@@ -103,7 +103,7 @@ export async function readSurvivor(disk: Disk, folder: string): Promise<Survivin
     savepoints: known => openSavepoints(state, known),
     // Not `state.read`: it refuses the keys of undecided transactions, which no member will decide now.
     look: range =>
-      lookAsText(
+      readRangeAsText(
         async txn => ({ revision: history.revision, result: execute(history, leases, txn) }),
         wantedRange('look()', range),
       ),

@@ -35,7 +35,7 @@ const clientOf = (context: RpcContext | undefined): string =>
 export class ServedStore extends StoreService {
   private readonly quotas: ClientQuotas
   /** Pending changes, by session and number. */
-  private readonly underWay = new Map<bigint, Map<number, Promise<TxnReply>>>()
+  private readonly inFlight = new Map<bigint, Map<number, Promise<TxnReply>>>()
   /** Pending batches of changes. */
   private readonly groups = new Set<Group>()
 
@@ -50,7 +50,7 @@ export class ServedStore extends StoreService {
    */
   override txn(change: Change, context?: RpcContext): Promise<TxnReply> {
     const { request, txn } = change
-    const ofSession = request === null ? undefined : this.underWay.get(request.session)
+    const ofSession = request === null ? undefined : this.inFlight.get(request.session)
     const before = ofSession?.get(request!.number) ?? (request === null ? undefined : this.inGroup(request))
     if (before !== undefined) return before
     const client = clientOf(context)
@@ -59,7 +59,7 @@ export class ServedStore extends StoreService {
     if (refusal !== null) return Promise.resolve({ isDone: false, refusal })
     const reply = super.txn(change, context)
     if (request !== null) {
-      if (ofSession === undefined) this.underWay.set(request.session, new Map([[request.number, reply]]))
+      if (ofSession === undefined) this.inFlight.set(request.session, new Map([[request.number, reply]]))
       else ofSession.set(request.number, reply)
     }
     const end = (): void => {
@@ -120,9 +120,9 @@ export class ServedStore extends StoreService {
   }
 
   private answered({ session, number }: Request): void {
-    const ofSession = this.underWay.get(session)!
+    const ofSession = this.inFlight.get(session)!
     ofSession.delete(number)
-    if (ofSession.size === 0) this.underWay.delete(session)
+    if (ofSession.size === 0) this.inFlight.delete(session)
   }
 
   override together(together: Together, context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {

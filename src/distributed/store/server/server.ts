@@ -98,13 +98,14 @@ export class StoreServer {
     this.host = host
     this.quotas = new ClientQuotas({ ...CLIENT_LIMITS, ...limits })
     const own: OwnStoreOptions = { onLeaseEnded: lease => this.quotas.ended(lease) }
-    this.insiders = given.callerOf === undefined ? new Insiders(host, this.insidersPlace(given.mac)) : null
+    this.insiders =
+      given.callerOf === undefined ? new Insiders(host, this.internalCallOptions(given.mac)) : null
     const onTick = (): void => {
       this.insiders?.tick()
       this.resolve()
     }
     const hooks = { onTick, onStopped: () => this.peers.close() }
-    const kept = {
+    const storeOptions = {
       disk,
       folder,
       name,
@@ -117,10 +118,14 @@ export class StoreServer {
     this.group =
       replicated === undefined
         ? null
-        : new ReplicaSupervisor(host, storeKind(own, replicated.level), { ...kept, ...replicated, port })
+        : new ReplicaSupervisor(host, storeKind(own, replicated.level), {
+            ...storeOptions,
+            ...replicated,
+            port,
+          })
     if (this.group !== null && this.insiders !== null)
       this.group.admits = this.insiders.admits.bind(this.insiders)
-    this.supervisor = this.group ?? new StandaloneSupervisor(host, own, kept)
+    this.supervisor = this.group ?? new StandaloneSupervisor(host, own, storeOptions)
     this.peers = new CommitPeers(host, {
       store: () => this.current(),
       members: replicated === undefined ? null : () => this.members()!.members,
@@ -142,7 +147,7 @@ export class StoreServer {
     }
   }
 
-  private insidersPlace(mac: Mac | undefined): InsidersOptions {
+  private internalCallOptions(mac: Mac | undefined): InsidersOptions {
     return {
       mac,
       people: () => this.supervisor.state?.people ?? null,
@@ -249,7 +254,7 @@ export class StoreServer {
     if (this.supervisor.state?.isLeading !== true) return
     this.parts.participant.askAgain()
     this.parts.coordinator.resendOutcomes()
-    this.parts.sites.lookAgain()
+    this.parts.sites.resumeStalled()
     this.peers.tick()
   }
 

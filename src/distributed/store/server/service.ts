@@ -218,9 +218,9 @@ export class StoreService implements StoreV1Service {
     )
   }
 
-  async introduce(places: Introduction): Promise<Introduced> {
+  async introduce(introduction: Introduction): Promise<Introduced> {
     const latest = await refusalOr(async () => {
-      await this.commitParts().peers?.keep(places)
+      await this.commitParts().peers?.keep(introduction)
       return this.current().joint.latestDecided
     })
     return typeof latest === 'string'
@@ -229,20 +229,20 @@ export class StoreService implements StoreV1Service {
   }
 
   /** Notes the addresses in a request from another store: a transaction in doubt may need them. */
-  private having(places: readonly StorePlace[]): CommitParts {
+  private having(stores: readonly StorePlace[]): CommitParts {
     const parts = this.commitParts()
-    parts.peers?.learn(places)
+    parts.peers?.learn(stores)
     return parts
   }
 
   async prepare(prepare: Prepare): Promise<string> {
-    const places = [prepare.coordinator, ...prepare.others]
-    return (await refusalOr(() => this.having(places).participant.prepare(prepare))) ?? ''
+    const stores = [prepare.coordinator, ...prepare.others]
+    return (await refusalOr(() => this.having(stores).participant.prepare(prepare))) ?? ''
   }
 
   async check(prepare: Prepare): Promise<string> {
-    const places = [prepare.coordinator, ...prepare.others]
-    return (await refusalOr(() => this.having(places).participant.check(prepare))) ?? ''
+    const stores = [prepare.coordinator, ...prepare.others]
+    return (await refusalOr(() => this.having(stores).participant.check(prepare))) ?? ''
   }
 
   async decide(decide: Decide): Promise<string> {

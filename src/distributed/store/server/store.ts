@@ -126,11 +126,11 @@ export class Store implements ReplicatedState {
       applied,
       time: options,
       onApplied: this.after.bind(this),
-      onLook: bytes => {
+      afterApply: bytes => {
         this.snapshots.logged(bytes)
         if (!this.isEnded) {
-          this.upkeep.look()
-          this.snapshots.look()
+          this.upkeep.runIfDue()
+          this.snapshots.snapshotIfDue()
         }
         this.onApplied?.()
       },
@@ -487,8 +487,8 @@ export class Store implements ReplicatedState {
   }
 
   /** The changes from a revision on. @throws StoreRefusal `compacted` */
-  changesFrom(place: ChangesCursor): ChangesTold {
-    return changesFrom(this.state.history, place)
+  changesFrom(cursor: ChangesCursor): ChangesTold {
+    return changesFrom(this.state.history, cursor)
   }
 
   /** Handles the failure of the log. */

@@ -8,7 +8,7 @@ export interface UpkeepOptions extends Pick<SnapshotterOptions, 'onUpkeepFailed'
 }
 
 /** The store that is maintained. */
-interface Kept {
+interface MaintainedStore {
   readonly state: StoreState
   /** Whether this member leads. A follower compacts only when a command in the log says so. */
   leads(): boolean
@@ -23,25 +23,25 @@ const HISTORY_SPARE = 1.1
 const HISTORY_BYTES = 256 * 1024 * 1024
 
 export class Upkeep {
-  private readonly kept: Kept
+  private readonly target: MaintainedStore
   private readonly historyRevisions: number
   private readonly onFailed: (error: Error) => void
   /** Whether an automatic compaction is in progress. */
   private isBusy = false
 
   constructor(
-    kept: Kept,
+    target: MaintainedStore,
     { historyRevisions = HISTORY_REVISIONS, onUpkeepFailed = () => {} }: UpkeepOptions,
   ) {
     this.onFailed = onUpkeepFailed
-    this.kept = kept
+    this.target = target
     this.historyRevisions = historyRevisions
   }
 
   /** Called when commands were applied. */
-  look(): void {
-    if (this.isBusy || !this.kept.leads()) return
-    const { revision, compacted, pastBytes, isCompacting } = this.kept.state.history
+  runIfDue(): void {
+    if (this.isBusy || !this.target.leads()) return
+    const { revision, compacted, pastBytes, isCompacting } = this.target.state.history
     if (Number(revision - compacted) > this.historyRevisions * HISTORY_SPARE)
       this.begin(revision - BigInt(this.historyRevisions))
     else if (pastBytes > HISTORY_BYTES && !isCompacting) this.begin(revision - (revision - compacted) / 2n)
@@ -58,6 +58,6 @@ export class Upkeep {
   }
 
   async compact(revision: bigint): Promise<void> {
-    await this.kept.compact(revision)
+    await this.target.compact(revision)
   }
 }

@@ -6,13 +6,13 @@ import { rangeTest, type Watch, Watches } from './watches.ts'
 
 /** A history whose latest revision changed these keys. */
 function changing(keys: readonly string[]): History {
-  const changeOf = (place: number): unknown => ({ now: { key: keys[place] }, before: null })
+  const changeOf = (position: number): unknown => ({ now: { key: keys[position] }, before: null })
   return {
     revision: 2n,
-    placesAt: () => keys.map((_, place) => place),
-    keyOf: (place: number) => keys[place],
+    positionsAt: () => keys.map((_, position) => position),
+    keyOf: (position: number) => keys[position],
     changeOf,
-    changesAt: () => keys.map((_, place) => changeOf(place)),
+    changesAt: () => keys.map((_, position) => changeOf(position)),
   } as unknown as History
 }
 

@@ -77,23 +77,23 @@ export class Watches {
   /** Reports the latest revision. */
   publish(history: History): void {
     const { revision } = history
-    const places = history.placesAt(revision)
-    if (places.length > PUBLISHED_MAX) publishTo(this.ofRanges.values(), history, revision)
+    const positions = history.positionsAt(revision)
+    if (positions.length > PUBLISHED_MAX) publishTo(this.ofRanges.values(), history, revision)
     else if (this.ofRanges.size > 0) this.publishIndexed(history, revision)
     if (this.ofKeys.size === 0) return
-    for (const place of places)
-      for (const watch of this.ofKeys.get(history.keyOf(place)) ?? [])
-        watch.onChanges(revision, [history.changeOf(place)])
+    for (const position of positions)
+      for (const watch of this.ofKeys.get(history.keyOf(position)) ?? [])
+        watch.onChanges(revision, [history.changeOf(position)])
   }
 
   /** Visits only the watches whose ranges have changed. */
   private publishIndexed(history: History, revision: bigint): void {
     const found = new Map<number, KeyRevision[]>()
-    for (const place of history.placesAt(revision)) {
+    for (const position of history.positionsAt(revision)) {
       let change: KeyRevision | undefined
-      const key = history.keyOf(place)
+      const key = history.keyOf(position)
       for (const number of this.index.overlapping(key, rangeEnd(key, ''))) {
-        change ??= history.changeOf(place)
+        change ??= history.changeOf(position)
         if (found.has(number)) found.get(number)!.push(change)
         else found.set(number, [change])
       }
@@ -118,7 +118,7 @@ export class Watches {
 
 /** Tests each of these watches of ranges against each change of a revision. */
 function publishTo(watches: Iterable<Watch>, history: History, revision: bigint): void {
-  const isLarge = history.placesAt(revision).length > PUBLISHED_MAX
+  const isLarge = history.positionsAt(revision).length > PUBLISHED_MAX
   let changes: readonly KeyRevision[] | null = null
   for (const watch of watches)
     if (isLarge && watch.onBehind !== undefined) watch.onBehind(revision)

@@ -1,7 +1,7 @@
 /** How the messages and events of replication speak of a store. */
-import type { StateWords } from '../replication/replicated-state.ts'
+import type { StateWording } from '../replication/replicated-state.ts'
 
-export const STORE_WORDS: StateWords = {
+export const STORE_WORDS: StateWording = {
   noun: 'store',
   eventPrefix: 'store',
   configKey: 'services.store',

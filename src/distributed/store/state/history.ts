@@ -56,7 +56,7 @@ export class History {
   compacted = 0n
   /** Bytes of the keys' earlier values. */
   pastBytes = 0
-  private readonly keys = new SortedKeys<Key>((key, revision) => this.placeAt(key, revision) !== NOWHERE)
+  private readonly keys = new SortedKeys<Key>((key, revision) => this.positionAt(key, revision) !== NOWHERE)
   /** Keys by their numbers. */
   private readonly numbered: Key[] = []
   private readonly freeNumbers: number[] = []
@@ -101,36 +101,37 @@ export class History {
     return found === undefined ? null : this.existing(found.latest)
   }
 
-  private existing(place: VersionPosition): KeyValue | null {
-    return place === NOWHERE || this.versions.changes(place) === 0 ? null : this.valueOf(place)
+  private existing(position: VersionPosition): KeyValue | null {
+    return position === NOWHERE || this.versions.changes(position) === 0 ? null : this.valueOf(position)
   }
 
-  /** @param place - valid only until the next compaction is carried out; the returned value stays valid */
-  valueOf(place: VersionPosition): KeyValue {
+  /** @param position - valid only until the next compaction is carried out; the returned value stays valid */
+  valueOf(position: VersionPosition): KeyValue {
     const { versions } = this
     return {
-      key: this.numbered[versions.owner(place)]!.key,
-      value: versions.value(place),
-      createRevision: BigInt(versions.created(place)),
-      modRevision: BigInt(versions.modified(place)),
-      changes: BigInt(versions.changes(place)),
-      lease: versions.lease(place),
+      key: this.numbered[versions.owner(position)]!.key,
+      value: versions.value(position),
+      createRevision: BigInt(versions.created(position)),
+      modRevision: BigInt(versions.modified(position)),
+      changes: BigInt(versions.changes(position)),
+      lease: versions.lease(position),
     }
   }
 
   /** The version that a key had at a revision; {@link NOWHERE} if it did not exist then. */
-  private placeAt({ latest }: Key, revision: number): VersionPosition {
+  private positionAt({ latest }: Key, revision: number): VersionPosition {
     const { versions } = this
-    let place = latest
+    let position = latest
     if (revision <= this.last)
-      while (place !== NOWHERE && versions.modified(place) > revision) place = versions.before(place)
-    return place === NOWHERE || versions.changes(place) === 0 ? NOWHERE : place
+      while (position !== NOWHERE && versions.modified(position) > revision)
+        position = versions.before(position)
+    return position === NOWHERE || versions.changes(position) === 0 ? NOWHERE : position
   }
 
   /** Visits the keys that exist in a range, in order. @param visit - returns false to stop */
   visit(key: string, end: string, revision: bigint, visit: (value: KeyValue) => boolean): void {
-    this.scan({ key, end, isDescending: false }, revision, Number.POSITIVE_INFINITY, place =>
-      visit(this.valueOf(place)),
+    this.scan({ key, end, isDescending: false }, revision, Number.POSITIVE_INFINITY, position =>
+      visit(this.valueOf(position)),
     )
   }
 
@@ -144,7 +145,7 @@ export class History {
     range: KeyScan,
     revision: bigint,
     most: number,
-    visit: (place: VersionPosition) => boolean,
+    visit: (position: VersionPosition) => boolean,
   ): KeyScan | null {
     const last = Number(revision)
     let rest: KeyScan | null = null
@@ -154,8 +155,8 @@ export class History {
         rest = range.isDescending ? { ...range, end: keyAfter(found.key) } : { ...range, key: found.key }
         return false
       }
-      const place = this.placeAt(found, last)
-      return place === NOWHERE || visit(place)
+      const position = this.positionAt(found, last)
+      return position === NOWHERE || visit(position)
     })
     return rest
   }
@@ -274,21 +275,21 @@ export class History {
   }
 
   /** The versions that a revision made, in the order of its changes. */
-  placesAt(revision: bigint): readonly VersionPosition[] {
+  positionsAt(revision: bigint): readonly VersionPosition[] {
     return this.log.at(Number(revision))
   }
 
-  keyOf(place: VersionPosition): string {
-    return this.numbered[this.versions.owner(place)]!.key
+  keyOf(position: VersionPosition): string {
+    return this.numbered[this.versions.owner(position)]!.key
   }
 
-  changeOf(place: VersionPosition): KeyRevision {
-    return { now: this.valueOf(place), before: this.existing(this.versions.before(place)) }
+  changeOf(position: VersionPosition): KeyRevision {
+    return { now: this.valueOf(position), before: this.existing(this.versions.before(position)) }
   }
 
   /** The changes of a revision that is not compacted. */
   changesAt(revision: bigint): readonly KeyRevision[] {
-    return this.placesAt(revision).map(place => this.changeOf(place))
+    return this.positionsAt(revision).map(position => this.changeOf(position))
   }
 
   /** Forgets values from before `revision`. Those that are current at that revision stay. */
@@ -338,12 +339,12 @@ export class History {
     this.isForgetting = true
     for (let revision = this.forgettable; revision > this.forgotten; revision = this.forgettable) {
       // Only keys that changed since the last compaction have anything to forget.
-      for (const place of this.log.removeBefore(Number(revision))) {
-        this.forget(place, true)
+      for (const position of this.log.removeBefore(Number(revision))) {
+        this.forget(position, true)
         if (budget.spend()) yield
       }
-      for (const place of this.placesAt(revision)) {
-        this.forget(place, false)
+      for (const position of this.positionsAt(revision)) {
+        this.forget(position, false)
         if (budget.spend()) yield
       }
       yield* this.versions.tidy(budget, (from, to) => this.moved(from, to))
@@ -352,21 +353,21 @@ export class History {
     this.isForgetting = false
   }
 
-  /** Drops a key's versions before `place`, and `place` itself if it is a deletion before the compacted revision. */
-  private forget(place: VersionPosition, isOlder: boolean): void {
+  /** Drops a key's versions before `position`, and `position` itself if it is a deletion before the compacted revision. */
+  private forget(position: VersionPosition, isOlder: boolean): void {
     const { versions } = this
-    for (let old = versions.before(place); old !== NOWHERE; old = versions.before(place)) {
+    for (let old = versions.before(position); old !== NOWHERE; old = versions.before(position)) {
       this.pastBytes -= versions.valueBytes(old)
       versions.drop(old)
     }
-    if (!isOlder || versions.changes(place) > 0) return
-    const key = this.numbered[versions.owner(place)]!
-    if (key.latest === place) {
+    if (!isOlder || versions.changes(position) > 0) return
+    const key = this.numbered[versions.owner(position)]!
+    if (key.latest === position) {
       key.latest = NOWHERE
       this.keys.delete(key)
       this.freeNumbers.push(key.number)
     }
-    versions.drop(place)
+    versions.drop(position)
   }
 
   private moved(from: VersionPosition, to: VersionPosition): void {
@@ -381,18 +382,18 @@ export class History {
    * Yields all uncompacted versions by key, oldest first. Each must be read at once, since a compaction that is under
    * way may move it. The history may grow during the iteration, but must be held with {@link hold}.
    */
-  *places(revision: bigint, compacted: bigint): Generator<VersionPosition> {
+  *positions(revision: bigint, compacted: bigint): Generator<VersionPosition> {
     const [last, first] = [Number(revision), Number(compacted)]
     for (let start: string | null = ''; start !== null;) {
       const keys: Key[] = []
       this.keys.visit({ start, end: null }, key => keys.push(key) <= PORTION)
       start = keys.length > PORTION ? keys.pop()!.key : null
       for (const key of keys) {
-        let places = this.placesOf(key, last, first)
-        for (let i = 0; i < places.length; i++) {
+        let positions = this.positionsOf(key, last, first)
+        for (let i = 0; i < positions.length; i++) {
           const { moves } = this
-          yield places[i]!
-          if (moves !== this.moves) places = this.placesOf(key, last, first)
+          yield positions[i]!
+          if (moves !== this.moves) positions = this.positionsOf(key, last, first)
         }
       }
     }
@@ -400,21 +401,22 @@ export class History {
 
   /** The values of {@link places}. */
   *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
-    for (const place of this.places(revision, compacted)) yield this.valueOf(place)
+    for (const position of this.positions(revision, compacted)) yield this.valueOf(position)
   }
 
   /**
    * The versions of a key up to a revision, oldest first, without compacted ones that only remain for a {@link hold}.
    */
-  private placesOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
+  private positionsOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
     const { versions } = this
-    const places: VersionPosition[] = []
-    for (let place = latest; place !== NOWHERE; place = versions.before(place)) {
-      const modified = versions.modified(place)
-      if (modified <= last && (modified >= compacted || versions.changes(place) > 0)) places.push(place)
+    const positions: VersionPosition[] = []
+    for (let position = latest; position !== NOWHERE; position = versions.before(position)) {
+      const modified = versions.modified(position)
+      if (modified <= last && (modified >= compacted || versions.changes(position) > 0))
+        positions.push(position)
       if (modified <= compacted && modified <= last) break
     }
-    return places.reverse()
+    return positions.reverse()
   }
 
   /**
@@ -422,21 +424,21 @@ export class History {
    * {@link values}.
    */
   *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
-    for (let revision = Number(firstKept(compacted)), end = Number(last); revision <= end; revision++) {
+    for (let revision = Number(firstRetained(compacted)), end = Number(last); revision <= end; revision++) {
       if (!this.log.hasSeveral(revision)) continue
-      const keys = this.log.at(revision).map(place => this.keyOf(place))
+      const keys = this.log.at(revision).map(position => this.keyOf(position))
       if (keys.every((key, i) => i === 0 || keys[i - 1]! < key)) continue
-      const places = Array.from(keys, (_, i) => i)
-      places.sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1))
-      yield { revision: BigInt(revision), places }
+      const positions = Array.from(keys, (_, i) => i)
+      positions.sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1))
+      yield { revision: BigInt(revision), places: positions }
     }
   }
 
   /** Restores the order of the changes of a loaded revision. */
-  arrange({ revision, places }: SavedOrder): void {
-    const changes = this.placesAt(revision)
+  arrange({ revision, places: positions }: SavedOrder): void {
+    const changes = this.positionsAt(revision)
     const arranged = [...changes]
-    for (const [i, place] of places.entries()) arranged[place] = changes[i]!
+    for (const [i, position] of positions.entries()) arranged[position] = changes[i]!
     this.log.set(Number(revision), arranged)
   }
 
@@ -447,7 +449,7 @@ export class History {
     this.revision = revision
     this.last = Number(revision)
     this.compacted = this.forgotten = compacted
-    const first = Number(firstKept(compacted))
+    const first = Number(firstRetained(compacted))
     this.log.continueAt(first)
     for (let i = first; i <= this.last; i++) this.log.push()
   }
@@ -474,4 +476,4 @@ export class History {
 }
 
 /** The first revision whose changes are known. An empty store is at 1. */
-const firstKept = (compacted: bigint): bigint => (compacted > 2n ? compacted : 2n)
+const firstRetained = (compacted: bigint): bigint => (compacted > 2n ? compacted : 2n)

@@ -70,11 +70,11 @@ export class Queues {
   changed(by: bigint): void {
     if (!this.hasActors) return
     const { history } = this
-    for (const place of history.placesAt(history.revision)) {
-      const key = history.keyOf(place)
+    for (const position of history.positionsAt(history.revision)) {
+      const key = history.keyOf(position)
       const cluster = decidedCluster(key)
-      if (cluster !== null) this.decisionChanged(cluster, history.changeOf(place), by)
-      else if (isRunningKey(key)) this.runningChanged(history.changeOf(place), by)
+      if (cluster !== null) this.decisionChanged(cluster, history.changeOf(position), by)
+      else if (isRunningKey(key)) this.runningChanged(history.changeOf(position), by)
     }
   }
 
@@ -159,15 +159,15 @@ export class Queues {
   }
 
   /** Answers an entry that asks for its turn. */
-  answer(asker: LeaseEntry): TxnResult {
+  answer(requester: LeaseEntry): TxnResult {
     const { history } = this
-    const own = history.get(asker.key)
-    if (own?.createRevision !== asker.number || !isInLine(own) || this.displaced.has(own.lease))
+    const own = history.get(requester.key)
+    if (own?.createRevision !== requester.number || !isInLine(own) || this.displaced.has(own.lease))
       return OUT_OF_LINE
-    const queue = queueOf(asker.key)
+    const queue = queueOf(requester.key)
     let before: LeaseEntry | null = null
     const consider = (entry: LeaseEntry): void => {
-      if (entry.number < asker.number && entry.number > (before?.number ?? 0n)) before = entry
+      if (entry.number < requester.number && entry.number > (before?.number ?? 0n)) before = entry
     }
     history.visit(queue, prefixEnd(queue), history.next, found => {
       // A stored entry under another root may have no tag, so only its name shows that it was overwritten.
@@ -178,7 +178,7 @@ export class Queues {
     })
     this.byQueue.get(queue)?.forEach(consider)
     // A fleet needs its centre first. That waits only for the entries in the backup, which have its TTL.
-    if (before === null && this.isLive(RESTORE_LEASE) && !hasCentreKeys({ key: asker.key, end: '' }))
+    if (before === null && this.isLive(RESTORE_LEASE) && !hasCentreKeys({ key: requester.key, end: '' }))
       return turnAnswer({ key: entryKey(queue, RESTORE_LEASE), number: 1n })
     return turnAnswer(before)
   }

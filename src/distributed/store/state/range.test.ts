@@ -61,9 +61,9 @@ it.each([1, 2, 3])('seed %i: reads agree with a list of the keys of each revisio
     check(0n, now)
     history.commit()
     model.set(history.revision, now)
-    const kept = [...model.keys()].filter(revision => revision >= history.compacted)
-    const past = kept[random.below(kept.length)]!
-    for (const revision of [past, past, kept[0]!]) check(revision, model.get(revision)!)
+    const retained = [...model.keys()].filter(revision => revision >= history.compacted)
+    const past = retained[random.below(retained.length)]!
+    for (const revision of [past, past, retained[0]!]) check(revision, model.get(revision)!)
     if (random.below(20) === 0 && past > history.compacted) history.compact(past)
     if (random.below(40) === 0) history = reloaded(history)
     expect(history.count).toBe(now.length)
@@ -95,9 +95,9 @@ describe('the keys that a read examines, of 30,000', () => {
     const { versions } = history
     const { changes } = versions
     let count = 0
-    versions.changes = place => {
+    versions.changes = position => {
       count++
-      return changes.call(versions, place)
+      return changes.call(versions, position)
     }
     act()
     versions.changes = changes

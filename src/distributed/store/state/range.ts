@@ -46,9 +46,9 @@ export function* rangeInSteps(history: History, range: Range, present: bigint): 
   const isDescending = range.order === SortOrder.SORT_DESCENDING
   const limit = range.limit > 0n ? Number(range.limit) : Number.POSITIVE_INFINITY
   const room = isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
-  const visit = (place: VersionPosition): boolean => {
+  const visit = (position: VersionPosition): boolean => {
     visited++
-    const value = history.valueOf(place)
+    const value = history.valueOf(position)
     if (!passes(value, range)) return true
     found.push(range.keysOnly && range.target !== SortTarget.SORT_VALUE ? withoutValue(value) : value)
     bytes += weightOf(value, range.keysOnly)

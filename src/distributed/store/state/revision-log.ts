@@ -21,8 +21,8 @@ export class RevisionLog {
   private readonly runs: Run[] = [{ first: 2, revisions: [] }]
 
   /** Adds the next revision. */
-  push(places: VersionPositions = NONE): void {
-    this.runs.at(-1)!.revisions.push(places)
+  push(positions: VersionPositions = NONE): void {
+    this.runs.at(-1)!.revisions.push(positions)
   }
 
   /** Sets the number of the next revision to be added. */
@@ -40,8 +40,8 @@ export class RevisionLog {
   /** @returns an empty list for an unknown revision */
   at(revision: number): readonly VersionPosition[] {
     const { first, revisions } = this.runOf(revision)
-    const places = revisions[revision - first] ?? NONE
-    return typeof places === 'number' ? [places] : places
+    const positions = revisions[revision - first] ?? NONE
+    return typeof positions === 'number' ? [positions] : positions
   }
 
   hasSeveral(revision: number): boolean {
@@ -50,26 +50,26 @@ export class RevisionLog {
   }
 
   /** Does nothing for a revision that is not known. */
-  set(revision: number, places: VersionPositions): void {
+  set(revision: number, positions: VersionPositions): void {
     const { first, revisions } = this.runOf(revision)
-    if (revisions[revision - first] !== undefined) revisions[revision - first] = places
+    if (revisions[revision - first] !== undefined) revisions[revision - first] = positions
   }
 
   /** Adds a version loaded from a snapshot to the list of its revision. */
-  add(revision: number, place: VersionPosition): void {
+  add(revision: number, position: VersionPosition): void {
     const { first, revisions } = this.runOf(revision)
-    const places = revisions[revision - first]
-    if (places === NONE) revisions[revision - first] = place
-    else if (typeof places === 'number') revisions[revision - first] = [places, place]
-    else places?.push(place)
+    const positions = revisions[revision - first]
+    if (positions === NONE) revisions[revision - first] = position
+    else if (typeof positions === 'number') revisions[revision - first] = [positions, position]
+    else positions?.push(position)
   }
 
   /** Updates a version's location after it was moved. */
   move(revision: number, from: VersionPosition, to: VersionPosition): void {
     const { first, revisions } = this.runOf(revision)
-    const places = revisions[revision - first]
-    if (typeof places === 'number') revisions[revision - first] = to
-    else if (places !== undefined) places[places.indexOf(from)] = to
+    const positions = revisions[revision - first]
+    if (typeof positions === 'number') revisions[revision - first] = to
+    else if (positions !== undefined) positions[positions.indexOf(from)] = to
   }
 
   /** Removes the revisions before `revision`. @returns their versions, oldest first */
@@ -81,8 +81,8 @@ export class RevisionLog {
     })
     while (this.runs.length > 1 && this.runs[0]!.revisions.length === 0) this.runs.shift()
     for (const revisions of removed)
-      for (const places of revisions)
-        if (typeof places === 'number') yield places
-        else yield* places
+      for (const positions of revisions)
+        if (typeof positions === 'number') yield positions
+        else yield* positions
   }
 }

@@ -20,19 +20,19 @@ class ValuesPart {
   size = HEAD_BYTES
   private count = 0
 
-  add(history: History, place: VersionPosition): void {
+  add(history: History, position: VersionPosition): void {
     const { versions } = history
-    const key = history.keyOf(place)
-    const value = versions.value(place)
+    const key = history.keyOf(position)
+    const value = versions.value(position)
     this.makeRoom(this.size + FRAME_BYTES + key.length + value.length)
     const { bytes } = this
     const keyAt = this.opaque(key.length)
     for (let i = 0; i < key.length; i++) bytes[keyAt + i] = key.charCodeAt(i)
     bytes.set(value, this.opaque(value.length))
-    this.hyper(versions.created(place))
-    this.hyper(versions.modified(place))
-    this.hyper(versions.changes(place))
-    this.view.setBigInt64(this.size, versions.lease(place))
+    this.hyper(versions.created(position))
+    this.hyper(versions.modified(position))
+    this.hyper(versions.changes(position))
+    this.view.setBigInt64(this.size, versions.lease(position))
     this.size += 8
     this.count++
   }
@@ -74,8 +74,8 @@ class ValuesPart {
 /** Yields encoded parts with the values of {@link History.places}. Each is overwritten by the next. */
 export function* valueParts(history: History, revision: bigint, compacted: bigint): Generator<Uint8Array> {
   const part = new ValuesPart()
-  for (const place of history.places(revision, compacted)) {
-    part.add(history, place)
+  for (const position of history.positions(revision, compacted)) {
+    part.add(history, position)
     if (part.size >= PART_BYTES) yield part.take()
   }
   if (part.size > HEAD_BYTES) yield part.take()

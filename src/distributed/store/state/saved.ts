@@ -62,7 +62,7 @@ function* beforeValues(saved: SavedState, members: Uint8Array | null): Generator
   if (predecessors.length > 0) yield { kind: PartKind.SAVED_PREDECESSORS, predecessors }
   // Older versions can still read the snapshot of a store that never had users.
   if (saved.people.revision > 0n) yield { kind: PartKind.SAVED_PEOPLE, people: saved.people }
-  for (const leases of portions(piecesOf(saved.leases), weightOfLease))
+  for (const leases of portions(chunksOf(saved.leases), weightOfLease))
     yield { kind: PartKind.LEASES, leases }
   for (const settled of portions(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }
 }
@@ -76,7 +76,7 @@ function* leaseEnds(saved: SavedState): Generator<SavedPart> {
 }
 
 function* afterValues(saved: SavedState): Generator<SavedPart> {
-  for (const orders of portions(saved.orders, ({ places }) => RECORD_BYTES + 4 * places.length))
+  for (const orders of portions(saved.orders, ({ places: positions }) => RECORD_BYTES + 4 * positions.length))
     yield { kind: PartKind.ORDERS, orders }
   for (const prepared of saved.prepared) yield { kind: PartKind.SAVED_PREPARED, prepared: [prepared] }
   for (const committed of saved.committed) yield { kind: PartKind.SAVED_COMMITTED, committed: [committed] }
@@ -86,7 +86,7 @@ function* afterValues(saved: SavedState): Generator<SavedPart> {
 }
 
 /** Splits a lease with many undo entries or cached replies into several pieces. */
-function* piecesOf(leases: Iterable<SavedLease>): Generator<SavedLease> {
+function* chunksOf(leases: Iterable<SavedLease>): Generator<SavedLease> {
   for (const lease of leases) {
     const { grant, undo, answers } = lease
     if (undo.length + answers.length <= 1) yield lease

@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../../../stack/base/assert.ts'
 import { People } from '../people/people.ts'
-import { askerOf } from '../protocol/queue.ts'
+import { requesterOf } from '../protocol/queue.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
 import {
   type Change,
@@ -111,8 +111,8 @@ export class StoreState {
   /** Answers a transaction that changes nothing. @throws StoreRefusal */
   read(txn: Txn): TxnResult {
     refuseIf(this.locks.meets(txn), 'locked')
-    const asker = askerOf(txn)
-    return asker === null ? execute(this.history, this.leases, txn) : this.leases.queues.answer(asker)
+    const requester = requesterOf(txn)
+    return requester === null ? execute(this.history, this.leases, txn) : this.leases.queues.answer(requester)
   }
 
   private change({ txn, holder, request }: Change): Applied {

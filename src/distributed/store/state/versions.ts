@@ -57,8 +57,8 @@ export class Versions {
   /** Pages that are less than half live. */
   private readonly sparse = new Set<number>()
 
-  private pageOf(place: VersionPosition): Page {
-    return this.pages[place >>> PAGE_BITS]!
+  private pageOf(position: VersionPosition): Page {
+    return this.pages[position >>> PAGE_BITS]!
   }
 
   /**
@@ -81,9 +81,9 @@ export class Versions {
   }
 
   /** @param changes - 0 for a deletion */
-  date(place: VersionPosition, created: number, modified: number, changes: number, lease: bigint): void {
-    const { numbers, leases } = this.pageOf(place)
-    const word = place & IN_PAGE
+  date(position: VersionPosition, created: number, modified: number, changes: number, lease: bigint): void {
+    const { numbers, leases } = this.pageOf(position)
+    const word = position & IN_PAGE
     numbers[word + CREATED] = created
     numbers[word + MODIFIED] = modified
     numbers[word + CHANGES] = changes
@@ -127,62 +127,62 @@ export class Versions {
     return this.pages.reduce((sum, page) => sum + (page?.bytes.length ?? 0), 0)
   }
 
-  modified(place: VersionPosition): number {
-    return this.pageOf(place).numbers[(place & IN_PAGE) + MODIFIED]!
+  modified(position: VersionPosition): number {
+    return this.pageOf(position).numbers[(position & IN_PAGE) + MODIFIED]!
   }
 
-  created(place: VersionPosition): number {
-    return this.pageOf(place).numbers[(place & IN_PAGE) + CREATED]!
+  created(position: VersionPosition): number {
+    return this.pageOf(position).numbers[(position & IN_PAGE) + CREATED]!
   }
 
   /** Returns a version's change count; 0 for a deletion. */
-  changes(place: VersionPosition): number {
-    return this.pageOf(place).numbers[(place & IN_PAGE) + CHANGES]!
+  changes(position: VersionPosition): number {
+    return this.pageOf(position).numbers[(position & IN_PAGE) + CHANGES]!
   }
 
-  lease(place: VersionPosition): bigint {
-    return this.pageOf(place).leases[(place & IN_PAGE) + LEASE]!
+  lease(position: VersionPosition): bigint {
+    return this.pageOf(position).leases[(position & IN_PAGE) + LEASE]!
   }
 
-  before(place: VersionPosition): VersionPosition {
-    return this.pageOf(place).numbers[(place & IN_PAGE) + BEFORE]!
+  before(position: VersionPosition): VersionPosition {
+    return this.pageOf(position).numbers[(position & IN_PAGE) + BEFORE]!
   }
 
-  private setBefore(place: VersionPosition, before: VersionPosition): void {
-    this.pageOf(place).numbers[(place & IN_PAGE) + BEFORE] = before
+  private setBefore(position: VersionPosition, before: VersionPosition): void {
+    this.pageOf(position).numbers[(position & IN_PAGE) + BEFORE] = before
   }
 
-  private after(place: VersionPosition): VersionPosition {
-    return this.pageOf(place).numbers[(place & IN_PAGE) + AFTER]!
+  private after(position: VersionPosition): VersionPosition {
+    return this.pageOf(position).numbers[(position & IN_PAGE) + AFTER]!
   }
 
-  private setAfter(place: VersionPosition, after: VersionPosition): void {
-    this.pageOf(place).numbers[(place & IN_PAGE) + AFTER] = after
+  private setAfter(position: VersionPosition, after: VersionPosition): void {
+    this.pageOf(position).numbers[(position & IN_PAGE) + AFTER] = after
   }
 
-  owner(place: VersionPosition): number {
-    return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES)]!
+  owner(position: VersionPosition): number {
+    return this.pageOf(position).halves[2 * ((position & IN_PAGE) + SIZES)]!
   }
 
-  valueBytes(place: VersionPosition): number {
-    return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES) + 1]!
+  valueBytes(position: VersionPosition): number {
+    return this.pageOf(position).halves[2 * ((position & IN_PAGE) + SIZES) + 1]!
   }
 
   /** @returns a view: it never changes, but holding it keeps the whole page alive */
-  value(place: VersionPosition): Uint8Array {
-    const start = ((place & IN_PAGE) + HEAD_WORDS) * WORD
-    return this.pageOf(place).bytes.subarray(start, start + this.valueBytes(place))
+  value(position: VersionPosition): Uint8Array {
+    const start = ((position & IN_PAGE) + HEAD_WORDS) * WORD
+    return this.pageOf(position).bytes.subarray(start, start + this.valueBytes(position))
   }
 
   /** Drops a version, and links its neighbours to each other. */
-  drop(place: VersionPosition): void {
-    const [before, after] = [this.before(place), this.after(place)]
+  drop(position: VersionPosition): void {
+    const [before, after] = [this.before(position), this.after(position)]
     if (before !== NOWHERE) this.setAfter(before, after)
     if (after !== NOWHERE) this.setBefore(after, before)
-    const number = place >>> PAGE_BITS
+    const number = position >>> PAGE_BITS
     const page = this.pages[number]!
-    page.live -= wordsOf(this.valueBytes(place))
-    page.halves[2 * ((place & IN_PAGE) + SIZES)] = DROPPED
+    page.live -= wordsOf(this.valueBytes(position))
+    page.halves[2 * ((position & IN_PAGE) + SIZES)] = DROPPED
     if (number !== this.current) this.retire(number)
   }
 

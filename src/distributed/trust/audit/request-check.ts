@@ -42,7 +42,7 @@ export class RequestCheck {
   }
 
   /** @param content - the whole request @throws StackError `ERR_ACCESS`, `ERR_BAD_ARGUMENT`, `ERR_BUSY` */
-  askerOf(header: string, action: AuditAction, content: string | Uint8Array): AuditAsker {
+  requesterOf(header: string, action: AuditAction, content: string | Uint8Array): AuditAsker {
     const { salt, ...request } = parseSentSignature(header)
     const chain = request.chain.map(der => Buffer.from(der, 'base64'))
     const { kind, name } = this.credentials.verify(chain, 'client')

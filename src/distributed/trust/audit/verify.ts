@@ -138,11 +138,12 @@ class Verifier {
     for (let next = this.lines.next(); ; next = this.lines.next()) {
       if (next.done && report.first > 0) this.checkLists()
       if (next.done) return { ...report, tornBytes: next.value, fault: this.faultOfEnds() }
-      const { place, parsed } = next.value
+      const { place: location, parsed } = next.value
       const entry = this.expected ?? parsed?.entry.number ?? 1
       const problem =
         parsed === null ? this.misfit(entry, 'it is not a valid entry') : this.problemOf(parsed, entry)
-      if (problem !== null) return { ...report, fault: { kind: problem[0], entry, text: problem[1], place } }
+      if (problem !== null)
+        return { ...report, fault: { kind: problem[0], entry, text: problem[1], place: location } }
       this.accept(parsed!)
     }
   }

@@ -130,12 +130,12 @@ export class MemoryModules {
     return module.exports
   }
 
-  private requireFrom(place: string | URL): unknown {
+  private requireFrom(path: string | URL): unknown {
     const inMemory = this.source.resolve
-    const from = String(place).startsWith('file:') ? fileURLToPath(place) : String(place)
+    const from = String(path).startsWith('file:') ? fileURLToPath(path) : String(path)
     const resolve =
       inMemory === undefined
-        ? nodeModule.createRequire(place).resolve
+        ? nodeModule.createRequire(path).resolve
         : (name: string): string => inMemory(name, from, 'require')
     const require = (name: string): unknown => {
       if (OWN_PACKAGE.test(name)) return ownRequire(name)
@@ -153,7 +153,7 @@ export class MemoryModules {
       isBuiltin,
       findSourceMap,
       SourceMap,
-      createRequire: (place: string | URL) => this.requireFrom(place),
+      createRequire: (path: string | URL) => this.requireFrom(path),
       register: refusing('loader hooks'),
       registerHooks: refusing('loader hooks'),
     }

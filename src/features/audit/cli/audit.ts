@@ -73,23 +73,24 @@ function entryText({ number, time, by, proof, action, detail = {} }: AuditEntry)
 
 export const auditShow: CommandRun = async invocation => {
   const { args, out, signal } = invocation
-  const [asker, prefix, last] = [args.string('by'), args.string('action') ?? '', args.number('last')]
+  const [requester, prefix, last] = [args.string('by'), args.string('action') ?? '', args.number('last')]
   const print = (entry: AuditEntry): void => {
     const { number, time, node, by, proof, action, detail = {} } = entry
     out.record({ number, time, node, by, proof, action, detail }, entryText(entry))
   }
-  let kept: AuditEntry[] = []
+  let retained: AuditEntry[] = []
   let count = 0
-  for (const { place, parsed } of linesOfCopy(copyOf(invocation).files)) {
+  for (const { place: location, parsed } of linesOfCopy(copyOf(invocation).files)) {
     if (++count % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal })
-    if (parsed === null) out.warn(`${place} is not an entry; run "putnext audit verify"`)
+    if (parsed === null) out.warn(`${location} is not an entry; run "putnext audit verify"`)
     const entry = parsed?.entry
     if (!entry?.action.startsWith(prefix)) continue
-    if (asker !== undefined && entry.by !== asker && entry.by.replace(/^\w+:/, '') !== asker) continue
+    if (requester !== undefined && entry.by !== requester && entry.by.replace(/^\w+:/, '') !== requester)
+      continue
     if (last === undefined) print(entry)
-    else if (kept.push(entry) >= 2 * last) kept = kept.slice(-last)
+    else if (retained.push(entry) >= 2 * last) retained = retained.slice(-last)
   }
-  for (const entry of kept.slice(-(last ?? 0))) print(entry)
+  for (const entry of retained.slice(-(last ?? 0))) print(entry)
 }
 
 function knownHead(given: string): KnownHead {

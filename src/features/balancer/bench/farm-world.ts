@@ -31,16 +31,16 @@ export class FarmWorld<Made extends Node = Node> {
 
   /** Creates the two switches with all their ports. */
   async begin(): Promise<void> {
-    const plug = (number: number, place: number) => ({
-      name: `p${place}`,
+    const plug = (number: number, index: number) => ({
+      name: `p${index}`,
       driver: 'wire',
-      wire: `w${number}.${place}`,
+      wire: `w${number}.${index}`,
       ethernet: true,
     })
     for (const number of [0, 1]) {
-      const places = Array.from({ length: PER_SWITCH }, (_, place) => plug(number, place))
+      const links = Array.from({ length: PER_SWITCH }, (_, index) => plug(number, index))
       const trunk = { name: 'trunk', driver: 'wire', wire: 'trunk', ethernet: true }
-      await this.start(`switch${number}`, { kind: 'switch', links: [...places, trunk] })
+      await this.start(`switch${number}`, { kind: 'switch', links: [...links, trunk] })
     }
   }
 

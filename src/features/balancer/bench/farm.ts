@@ -45,9 +45,9 @@ const BACKEND_WORD = 0xc0a80701 | 0
 const CLIENT_WORD = 0x0a010000
 const FIGURE = 'packets/s'
 
-type Way = 'forward' | 'direct' | 'nat'
+type ForwardingMode = 'forward' | 'direct' | 'nat'
 
-const TITLES: Readonly<Record<Way, string>> = {
+const TITLES: Readonly<Record<ForwardingMode, string>> = {
   forward: 'forwarded, no balancer',
   direct: 'balancer, direct return',
   nat: 'balancer, translation',
@@ -62,7 +62,7 @@ class Router {
   private readonly inside: Stream
   private readonly packets: readonly Uint8Array[]
 
-  private constructor(way: Way) {
+  private constructor(mode: ForwardingMode) {
     const clock = { now: () => instant(performance.now() * 1_000) }
     const random = new Prng(1)
     this.runtime = new CheckedRuntime({ arena: this.arena, clock, random, identity: random })
@@ -75,20 +75,20 @@ class Router {
     }
     this.outside = open('out0', '10.0.0.1/8')
     this.inside = open('in0', '192.168.7.254/24')
-    const to = way === 'forward' ? BACKEND_WORD : VIRTUAL_WORD
+    const to = mode === 'forward' ? BACKEND_WORD : VIRTUAL_WORD
     this.packets = Array.from({ length: CONNECTIONS }, (_, i) => segment(i, to))
   }
 
-  static async open(way: Way): Promise<Router> {
-    const router = new Router(way)
-    if (way !== 'forward') {
+  static async open(mode: ForwardingMode): Promise<Router> {
+    const router = new Router(mode)
+    if (mode !== 'forward') {
       const balancer = await router.stack.balance()
       balancer.hold(VIRTUAL)
       const service = balancer.add({
         address: VIRTUAL,
         ports: [PORT],
         protocol: 'tcp',
-        translates: way === 'nat',
+        translates: mode === 'nat',
       })
       service.set(
         Array.from({ length: BACKENDS }, (_, i) => ({
@@ -108,7 +108,7 @@ class Router {
     if (router.passed !== 2 * CONNECTIONS)
       throw new StackError(
         'ERR_HOST',
-        `${TITLES[way]}: only ${router.passed} of ${2 * CONNECTIONS} packets passed`,
+        `${TITLES[mode]}: only ${router.passed} of ${2 * CONNECTIONS} packets passed`,
       )
     return router
   }
@@ -150,11 +150,11 @@ function segment(connection: number, to: number): Uint8Array {
   return bytes
 }
 
-function armOf(way: Way): Arm {
+function armOf(mode: ForwardingMode): Arm {
   let router: Router | null = null
   const part = {
     start: async () => {
-      router = await Router.open(way)
+      router = await Router.open(mode)
     },
     stop: async () => {
       router?.close()
@@ -175,8 +175,8 @@ function armOf(way: Way): Arm {
     return (count / spent) * 1_000
   }
   return {
-    name: way,
-    title: TITLES[way],
+    name: mode,
+    title: TITLES[mode],
     parts: [part],
     run: async ({ seconds, signal, warmupSeconds }) => {
       await passFor(warmupSeconds, signal)
@@ -186,7 +186,7 @@ function armOf(way: Way): Arm {
 }
 
 function packetsScenario(): Measured {
-  const demand = (arm: Way, atLeast: number) => ({
+  const demand = (arm: ForwardingMode, atLeast: number) => ({
     figure: FIGURE,
     arm,
     against: 'forward',
@@ -214,8 +214,8 @@ export async function run(features: Features, options: ScenarioOptions = {}): Pr
     })
   const given = { ...options, rounds, seconds, warmupSeconds }
   const scenarios = only.includes('packets') ? [packetsScenario()] : []
-  const place = 'in one process, without a device'
-  const report = await reportScenarios('farm', scenarios, place, seconds + warmupSeconds, given)
+  const location = 'in one process, without a device'
+  const report = await reportScenarios('farm', scenarios, location, seconds + warmupSeconds, given)
   if (!only.includes('capacity')) return report
   const growth = await measureGrowth(features, options.signal, options.onProgress)
   return {

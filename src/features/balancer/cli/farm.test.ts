@@ -160,8 +160,8 @@ it.each([
   ['farm front stop', 2, 'farm has no action "stop"'],
 ])('%s is refused with the reason', async (line, code, why) => {
   const before = await backends()
-  const said = await run(line)
-  expect(said.stderr).toContain(why)
-  expect(said.code).toBe(code)
+  const messages = await run(line)
+  expect(messages.stderr).toContain(why)
+  expect(messages.code).toBe(code)
   expect(await backends()).toEqual(before)
 })

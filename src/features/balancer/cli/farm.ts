@@ -53,7 +53,7 @@ export const farm: CommandRun = async invocation => {
   if (backend === undefined) throw new UsageError(`${op} needs a backend`, `as in: farm NODE ${op} 10.0.0.3`)
   const request: FarmRequest = {
     op,
-    backend: await placeOf(client, backend, only),
+    backend: await endpointOf(client, backend, only),
     weight: args.flag('spare') ? 0 : (args.number('weight') ?? 1),
     ...(of === undefined ? {} : { of }),
   }
@@ -98,7 +98,7 @@ function selection(of: string | undefined): FarmSelection {
  * Resolves a backend's address. If a lab node has several addresses, prefers an address that is already serving, then
  * an address of the farm's family.
  */
-async function placeOf(client: ControlClient, backend: string, only: FarmSelection): Promise<string> {
+async function endpointOf(client: ControlClient, backend: string, only: FarmSelection): Promise<string> {
   const [name = '', port] = splitHostPort(backend)
   const { hosts = {} } = await client.status()
   const known = addressesOfHost(hosts, name)

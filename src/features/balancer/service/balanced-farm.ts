@@ -230,11 +230,11 @@ export class BalancedFarm {
     const key = keyOf(backend)
     const isProbed = this.config.check.kind === 'none' && this.gone.has(key)
     const check: Check = isProbed ? { kind: 'tcp' } : this.config.check
-    const place = { address: backend.address, port: backend.port || ports[0]! }
+    const endpoint = { address: backend.address, port: backend.port || ports[0]! }
     this.asked.add(key)
     const chosen: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
     const began = this.host.runtime.clock.now()
-    const finding = await examine(this.host, chosen, place, checkMs).catch((): CheckResult => 'silent')
+    const finding = await examine(this.host, chosen, endpoint, checkMs).catch((): CheckResult => 'silent')
     this.asked.delete(key)
     const ms = (this.host.runtime.clock.now() - began) / 1_000
     if (finding === 'well') this.checkedMs.set(key, Math.min(ms, 2 * (this.checkedMs.get(key) ?? ms) + 1))
@@ -255,9 +255,9 @@ export class BalancedFarm {
     if (this.suspected.has(key)) return
     this.suspected.add(key)
     const quick: Check = protocol === 'udp' ? check : { kind: 'tcp' }
-    const place = { address, port: port || ports[0]! }
+    const endpoint = { address, port: port || ports[0]! }
     const timeoutMs = Math.max(DOUBT_MS, 2 * (this.checkedMs.get(key) ?? 0))
-    const finding = await examine(this.host, quick, place, timeoutMs).catch((): CheckResult => 'silent')
+    const finding = await examine(this.host, quick, endpoint, timeoutMs).catch((): CheckResult => 'silent')
     this.suspected.delete(key)
     const index = this.backends.findIndex(each => sameBackend(each, backend))
     if (finding === 'well' || this.isClosed || index < 0) return

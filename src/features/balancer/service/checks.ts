@@ -49,16 +49,16 @@ export type CheckResult = 'well' | 'unwell' | 'silent'
 export function examine(
   host: SocketHost,
   check: Check,
-  place: CheckTarget,
+  target: CheckTarget,
   timeoutMs: number,
 ): Promise<CheckResult> {
   switch (check.kind) {
     case 'none':
       return Promise.resolve('well')
     case 'rpc':
-      return answersCall(host, check, place, timeoutMs)
+      return answersCall(host, check, target, timeoutMs)
     default:
-      return answers(host, place, timeoutMs, check)
+      return answers(host, target, timeoutMs, check)
   }
 }
 
@@ -69,10 +69,10 @@ const isRefusal = (error: unknown): boolean =>
 async function answersCall(
   host: SocketHost,
   { program, transport, version }: Extract<Check, { kind: 'rpc' }>,
-  place: CheckTarget,
+  target: CheckTarget,
   timeoutMs: number,
 ): Promise<CheckResult> {
-  const client = await RpcClient.connect(forOtherSystems(host), { ...place, transport, lazy: true })
+  const client = await RpcClient.connect(forOtherSystems(host), { ...target, transport, lazy: true })
   client.unref()
   try {
     await client.call(nullProcedure(program, version), undefined, { timeoutMs })
@@ -86,7 +86,7 @@ async function answersCall(
 
 function answers(
   { runtime }: SocketHost,
-  place: CheckTarget,
+  target: CheckTarget,
   timeoutMs: number,
   check: Extract<Check, { kind: 'tcp' | 'http' }>,
 ): Promise<CheckResult> {
@@ -95,8 +95,8 @@ function answers(
     let connection: TcpConnection
     let seal: Seal | null = null
     try {
-      connection = TcpConnection.connect(runtime, place)
-      if (check.kind === 'http' || check.isSealed) seal = sealOrAbort(connection, place, ['http/1.1'])
+      connection = TcpConnection.connect(runtime, target)
+      if (check.kind === 'http' || check.isSealed) seal = sealOrAbort(connection, target, ['http/1.1'])
     } catch {
       resolve('silent')
       return
@@ -116,10 +116,10 @@ function answers(
     }
     connection.onConnect = () => {
       if (path === null) return end('well')
-      const name = place.address.includes(':') ? `[${place.address}]` : place.address
+      const name = target.address.includes(':') ? `[${target.address}]` : target.address
       connection.write(
         new TextEncoder().encode(
-          `GET ${path} HTTP/1.1\r\nhost: ${name}:${place.port}\r\nconnection: close\r\n\r\n`,
+          `GET ${path} HTTP/1.1\r\nhost: ${name}:${target.port}\r\nconnection: close\r\n\r\n`,
         ),
       )
     }

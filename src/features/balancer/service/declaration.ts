@@ -39,13 +39,13 @@ const host = (description: string) =>
     v.transform(text => readHost(text)!),
   )
 
-const PLACE = 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'
+const ADDRESS_RULE = 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'
 const backend = v.pipe(
   v.union(
     [
       v.pipe(
         v.string(),
-        v.check(text => readBackend(text) !== null, PLACE),
+        v.check(text => readBackend(text) !== null, ADDRESS_RULE),
         v.transform(text => readBackend(text)!),
       ),
       v.strictObject({
@@ -64,7 +64,7 @@ const backend = v.pipe(
         ),
       }),
     ],
-    PLACE,
+    ADDRESS_RULE,
   ),
   v.transform((given): BackendConfig => {
     const { address, port = 0 } = given
@@ -207,8 +207,8 @@ const farm = v.pipe(
     'with tcp and udp, backends are IPv4 if the address is, else IPv6',
   ),
   v.check(({ backends = [], port }) => {
-    const places = backends.map(each => `${each.address} ${each.port || port}`)
-    return new Set(places).size === places.length
+    const endpoints = backends.map(each => `${each.address} ${each.port || port}`)
+    return new Set(endpoints).size === endpoints.length
   }, 'a backend is there twice: to give it more than others, write {address: ADDRESS, weight: 2}'),
   v.check(
     ({ address, backends = [] }) => backends.every(each => each.address !== address),
@@ -284,9 +284,9 @@ function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }:
     if (service !== null && services['names'] === null)
       return `the backends of "${service}" come from naming: add {names: true}`
     for (const port of new Set(ports)) {
-      const place = `${protocol === 'udp' ? 'udp' : 'tcp'} port ${port} of ${address}`
-      if (taken.has(place)) return `${place} is balanced twice`
-      taken.add(place)
+      const endpoint = `${protocol === 'udp' ? 'udp' : 'tcp'} port ${port} of ${address}`
+      if (taken.has(endpoint)) return `${endpoint} is balanced twice`
+      taken.add(endpoint)
     }
   }
   const ofPackets = farms.filter(({ mode }) => mode !== 'requests')

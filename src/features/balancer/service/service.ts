@@ -173,13 +173,13 @@ export class BalancerService {
       const transport = protocol === 'udp' ? 'udp' : 'tcp'
       return this.packets.add({ address, ports, protocol: transport, translates: mode === 'nat', idleMs })
     }
-    const place = { address, ports }
+    const endpoint = { address, ports }
     const front =
       protocol === 'rpc'
-        ? rpcFront(this.host, place, farm.idempotent)
-        : httpFront(this.host, place, { answerMs, idleMs })
+        ? rpcFront(this.host, endpoint, farm.idempotent)
+        : httpFront(this.host, endpoint, { answerMs, idleMs })
     this.fronts.push({ address, front })
-    return front.places
+    return front.targets
   }
 
   /** Takes over a virtual address. @throws StackError */
@@ -231,7 +231,7 @@ export class BalancerService {
   /** The counters of connections that are balanced by packets, and those of requests. */
   get counters(): Readonly<Record<string, number>> {
     const sum = (name: 'answered' | 'failed'): number =>
-      this.fronts.reduce((all, { front }) => all + front.places.requests[name], 0)
+      this.fronts.reduce((all, { front }) => all + front.targets.requests[name], 0)
     return {
       ...this.packets.counters,
       'requests-answered': sum('answered'),

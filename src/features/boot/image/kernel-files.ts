@@ -42,23 +42,23 @@ const moduleName = (path: string): string =>
     .replace(/\.ko(\.\w+)?$/, '')
     .replaceAll('-', '_')
 
-/** @param place - a file `ROOT/boot/vmlinuz-RELEASE`, or a ROOT, of whose kernels the newest is taken */
-export function findKernel(place: string): LinuxKernel {
-  const isFile = statSync(place, { throwIfNoEntry: false })?.isFile() === true
-  const boot = resolve(isFile ? dirname(place) : join(place, 'boot'))
-  const name = (isFile ? [basename(place)] : existsSync(boot) ? readdirSync(boot) : [])
+/** @param path - a file `ROOT/boot/vmlinuz-RELEASE`, or a ROOT, of whose kernels the newest is taken */
+export function findKernel(path: string): LinuxKernel {
+  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true
+  const boot = resolve(isFile ? dirname(path) : join(path, 'boot'))
+  const name = (isFile ? [basename(path)] : existsSync(boot) ? readdirSync(boot) : [])
     .filter(one => one.startsWith(PREFIX))
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
     .at(-1)
   if (name === undefined) {
-    const message = isFile ? `${place} is not named ${PREFIX}RELEASE` : `there is no kernel in ${boot}`
+    const message = isFile ? `${path} is not named ${PREFIX}RELEASE` : `there is no kernel in ${boot}`
     throw new StackError('ERR_NOT_FOUND', message, { hint: GET_KERNEL })
   }
   const release = name.slice(PREFIX.length)
-  const places = ['lib', 'usr/lib'].map(lib => join(boot, '..', lib, 'modules', release))
-  const modules = places.find(existsSync)
+  const paths = ['lib', 'usr/lib'].map(lib => join(boot, '..', lib, 'modules', release))
+  const modules = paths.find(existsSync)
   if (modules === undefined)
-    throw new StackError('ERR_NOT_FOUND', `the modules of ${name} are not in ${places[0]}`, {
+    throw new StackError('ERR_NOT_FOUND', `the modules of ${name} are not in ${paths[0]}`, {
       hint: GET_KERNEL,
     })
   const built = /-(amd64|arm64)$/.exec(release)?.[1] ?? ARCHITECTURE

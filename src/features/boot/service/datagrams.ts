@@ -36,14 +36,14 @@ export type DatagramHandler = (bytes: Buffer, path: BootPath, isBroadcast: boole
 export class DatagramPort {
   readonly endpoint: UdpEndpoint
 
-  /** @param place - a port to serve, or a path to one peer @throws StackError as `UdpEndpoint.open` */
-  constructor(runtime: Runtime, place: number | BootPath, handler: DatagramHandler) {
+  /** @param location - a port to serve, or a path to one peer @throws StackError as `UdpEndpoint.open` */
+  constructor(runtime: Runtime, location: number | BootPath, handler: DatagramHandler) {
     const ends =
-      typeof place === 'number'
-        ? { bind: { port: place }, broadcast: true }
+      typeof location === 'number'
+        ? { bind: { port: location }, broadcast: true }
         : {
-            bind: { address: formatV4Word(place.local) },
-            connect: { address: formatV4Word(place.remote), port: place.port },
+            bind: { address: formatV4Word(location.local) },
+            connect: { address: formatV4Word(location.remote), port: location.port },
           }
     this.endpoint = UdpEndpoint.open(runtime, { family: 4, service: 'boot', ...ends }, 'boot')
     dropAnswersAfterHangup(this.endpoint)

@@ -95,8 +95,8 @@ export class DhcpServer {
     const link = links.withIndex(from.link)
     const isForProxy = port === PXE_PORT
     // A reply goes to this address, so it must not be a stranger's. A broadcast from the wrong network gets a NAK.
-    const asker = isForProxy ? from.remote : message.relay || (isBroadcast ? 0 : message.client)
-    if (link === undefined || (asker !== 0 && !links.admits(asker))) return void counters.ignored++
+    const requester = isForProxy ? from.remote : message.relay || (isBroadcast ? 0 : message.client)
+    if (link === undefined || (requester !== 0 && !links.admits(requester))) return void counters.ignored++
     if (this.waiting >= WAITING_MAX) return void counters['not-saved']++
     const reply = replyTo(this.setup, message, {
       own: link.own,

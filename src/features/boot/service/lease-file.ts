@@ -38,8 +38,8 @@ export class LeaseTables {
   }
 
   toJSON(): SavedLease[] {
-    const kept = this.all.filter(({ state }) => state !== 'offered')
-    return kept.map(lease => ({ ...lease, machine: this.names.get(lease.mac) }))
+    const retained = this.all.filter(({ state }) => state !== 'offered')
+    return retained.map(lease => ({ ...lease, machine: this.names.get(lease.mac) }))
   }
 }
 

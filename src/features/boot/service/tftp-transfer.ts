@@ -11,7 +11,7 @@ import { emitData, readTftp, type TftpTerms, WINDOW_BYTES_MAX } from './tftp-mes
 /** Times that a window is sent before the client counts as gone. */
 const TRIES_MAX = 6
 /** Bytes read from the disk at once. */
-const PIECE_BYTES = 2 * WINDOW_BYTES_MAX
+const CHUNK_BYTES = 2 * WINDOW_BYTES_MAX
 
 export class TftpTransfer {
   private readonly runtime: Runtime
@@ -48,18 +48,18 @@ export class TftpTransfer {
     // The last block is shorter than the others, so it may be empty.
     const blocks = Math.floor(file.bytes / blockBytes) + 1
     this.lastBlock = blocks
-    let [piece, pieceAt] = [Buffer.alloc(0), 0]
+    let [chunk, pieceAt] = [Buffer.alloc(0), 0]
     for (let done: number | null = 0; done !== blocks;) {
       const first: number = done + 1
       const count = Math.min(windowBlocks, blocks - done)
       const at = done * blockBytes
-      if (Math.min(at + count * blockBytes, file.bytes) > pieceAt + piece.length) {
-        piece = Buffer.allocUnsafe(Math.min(PIECE_BYTES, file.bytes - at))
+      if (Math.min(at + count * blockBytes, file.bytes) > pieceAt + chunk.length) {
+        chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, file.bytes - at))
         pieceAt = at
-        if ((await file.read(piece, at)) < piece.length)
+        if ((await file.read(chunk, at)) < chunk.length)
           throw new StackError('ERR_DAMAGED', 'the file has become shorter')
       }
-      const rest = piece.subarray(at - pieceAt)
+      const rest = chunk.subarray(at - pieceAt)
       const window = Array.from({ length: count }, (_, i) =>
         emitData(first + i, rest.subarray(i * blockBytes, (i + 1) * blockBytes)),
       )

@@ -99,8 +99,8 @@ export async function measureCentre(
     if (node % 100 === 0) onProgress(`starting node ${node + 1} of ${nodes}`)
     await startManagedNode(world, node)
   }
-  const place = { address: CENTRE_ADDRESS, port: CENTRE_PORT, timeoutMs: GIVE_UP_MS }
-  const client = await world.until(RpcClient.connect(core, { ...place, transport: 'tcp' }))
+  const endpoint = { address: CENTRE_ADDRESS, port: CENTRE_PORT, timeoutMs: GIVE_UP_MS }
+  const client = await world.until(RpcClient.connect(core, { ...endpoint, transport: 'tcp' }))
   const command = <T>(user: string, name: string, request?: unknown): Promise<T> =>
     world.until(sendCommand<T>(client, name, request, user))
   async function until(isDone: () => boolean | Promise<boolean>, stepMs: number): Promise<void> {

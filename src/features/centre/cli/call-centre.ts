@@ -42,7 +42,7 @@ interface Route {
   /** Control socket of the node that carries the calls, if one does. */
   readonly control?: string
   /** Returns the way to the centre that this one names as active. */
-  to(place: ActiveCentre): Route | null
+  to(activeCentre: ActiveCentre): Route | null
 }
 
 /** A container may run under a number that has no account. */
@@ -62,11 +62,11 @@ export async function openCentre(invocation: Invocation): Promise<CentreCall> {
     32,
   )
   const given = await findRoutes(invocation)
-  const place = existingTicketPaths(host.env)
+  const paths = existingTicketPaths(host.env)
   let last: Route[] = []
   return async <Answer>(name: string, request?: unknown): Promise<Answer> => {
     const sign = async (text: string): Promise<string> =>
-      place === null ? '' : (await import('./sign-command.ts')).signCommand(place.ticket, name, text)
+      paths === null ? '' : (await import('./sign-command.ts')).signCommand(paths.ticket, name, text)
     for (const end = performance.now() + TAKEOVER_MS; ; await delay(PAUSE_MS, undefined, { signal })) {
       const tried = new Set<string>()
       const routes = [...last, ...given]
@@ -137,7 +137,7 @@ async function findRoutes(invocation: Invocation): Promise<Route[]> {
   const { env } = invocation.host
   const given = invocation.args.string('centre') ?? (env['PUTNEXT_CENTRE'] || undefined)
   const addresses = given === undefined ? null : storeAddresses(given, CENTRE_PORT, env)
-  if (addresses !== null) return addresses.map(place => byAddress(invocation, place))
+  if (addresses !== null) return addresses.map(storeAddress => byAddress(invocation, storeAddress))
   if (given === undefined) return localCentres(invocation)
   const route = await byNode(invocation, given)
   if (route !== null) return [route]
@@ -148,7 +148,7 @@ function byAddress(invocation: Invocation, { address, port }: Omit<ActiveCentre,
   return {
     key: `${address} ${port}`,
     caller: throughKernel({ ...CENTRE, address, port }, invocation.signal, invocation.host.env),
-    to: place => (place.address === '' ? null : byAddress(invocation, place)),
+    to: activeCentre => (activeCentre.address === '' ? null : byAddress(invocation, activeCentre)),
   }
 }
 

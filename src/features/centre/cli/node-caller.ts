@@ -57,8 +57,8 @@ function asPerson({ signal, host }: Invocation, control: ControlClient, service:
       })
       try {
         await once(server.listen(0, LOOPBACK), 'listening')
-        const place = { ...service, address: LOOPBACK, port: (server.address() as AddressInfo).port }
-        return await throughKernel(place, signal, host.env).call(procedure, value)
+        const endpoint = { ...service, address: LOOPBACK, port: (server.address() as AddressInfo).port }
+        return await throughKernel(endpoint, signal, host.env).call(procedure, value)
       } finally {
         server.close()
         far.destroy()

@@ -29,8 +29,8 @@ import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { withholdDescriptors } from '../../../stack/host/process/inherited-descriptors.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
-import { imagesFolder, type LifeControl, lifeOf, NodeSupervisor } from '../managed/keeper.ts'
-import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+import { imagesFolder, incarnationOf, NodeSupervisor, type RunControl } from '../managed/keeper.ts'
+import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './keeper-messages.ts'
 import { unpackPutnext } from './unpack-putnext.ts'
 
 /** Shortest time that a child gets to start its node, in ms. Loading code on a busy machine delays heartbeats. */
@@ -77,7 +77,7 @@ class NodeProcessSupervisor {
       return server.listen({ fd })
     })
     this.published = servers.flatMap(server => (server.address() as AddressInfo | null) ?? [])
-    const live = (images: DiskImages, control: LifeControl): Promise<void> => this.live(images, control)
+    const live = (images: DiskImages, control: RunControl): Promise<void> => this.live(images, control)
     const signal = AbortSignal.any([this.own.signal, this.fatal.signal])
     try {
       await new NodeSupervisor(
@@ -92,21 +92,21 @@ class NodeProcessSupervisor {
     return this.outcome
   }
 
-  private async live(images: DiskImages, control: LifeControl): Promise<void> {
+  private async live(images: DiskImages, control: RunControl): Promise<void> {
     const unpacked = await unpackPutnext(images, join(this.folder, 'putnext'))
     control.stop.throwIfAborted()
     this.outcome = images.current?.packages.length
       ? await this.liveInChild(unpacked ?? `${PACKAGE_ROOT}dist/cli/main.js`, control)
       : await runLife(this.plan, {
           signal: control.stop,
-          ...(await lifeOf(this.plan.features, this.plan.config, images, {
+          ...(await incarnationOf(this.plan.features, this.plan.config, images, {
             ...control,
             memoryBytes: process.memoryUsage.rss,
           })),
           onStarted: control.started,
           onReady: node => {
             if (!hasCaughtUp(node)) return
-            for (const place of this.published) listPublished(node, place)
+            for (const endpoint of this.published) listPublished(node, endpoint)
             this.ready(node.ipc?.path ?? null, (socket, port, stranger) =>
               forwardConnection(socket, node, port, stranger),
             )
@@ -138,7 +138,7 @@ class NodeProcessSupervisor {
     ]
   }
 
-  private liveInChild(program: string, control: LifeControl): Promise<LifeOutcome> {
+  private liveInChild(program: string, control: RunControl): Promise<LifeOutcome> {
     const { env, outputFlags } = this.own
     const { hangMs } = this.plan.config.centre!
     withholdDescriptors()
@@ -155,7 +155,7 @@ class NodeProcessSupervisor {
     )
     // Node never closes the sockets that still wait for a child that has died, so keep them until they are sent.
     const unsent = new Set<Socket>()
-    const send = (message: KeeperMessage, socket?: Socket): void => {
+    const send = (message: SupervisorMessage, socket?: Socket): void => {
       if (socket !== undefined) unsent.add(socket)
       child.send?.(message, socket, { keepOpen: true }, () => {
         if (socket !== undefined && unsent.delete(socket)) socket.destroy()
@@ -174,7 +174,7 @@ class NodeProcessSupervisor {
       silentMs += BEAT_MS
       if (silentMs > limitMs) kill(`the node hung: it sent no heartbeat for ${limitMs / 1_000} s`)
     }, BEAT_MS)
-    child.on('message', (message: KeptMessage | null) => {
+    child.on('message', (message: ChildMessage | null) => {
       silentMs = 0
       if (message?.putnext === 'trial') control.onTrial(message.id)
       else if (message?.putnext === 'own') withOwnFile(this.plan.config, message.file)

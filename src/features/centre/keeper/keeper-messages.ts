@@ -11,7 +11,7 @@ import type { Crash } from '../managed/image.ts'
 /** Interval between heartbeats, in ms. */
 export const BEAT_MS = 250
 
-export type KeeperMessage =
+export type SupervisorMessage =
   /** The first message: the text of the node's own file, as the keeper read it, the crashes of earlier lives, and the published ports. */
   | {
       readonly putnext: 'file'
@@ -23,7 +23,7 @@ export type KeeperMessage =
   | { readonly putnext: 'connection'; readonly port: number; readonly stranger?: string | undefined }
   | { readonly putnext: 'stop' }
 
-export type KeptMessage =
+export type ChildMessage =
   | { readonly putnext: 'beat' }
   | { readonly putnext: 'trial'; readonly id: string | null }
   | { readonly putnext: 'started' }

@@ -17,16 +17,16 @@ import { resetSocket } from '../../../stack/base/reset-socket.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import type { Crash } from '../managed/image.ts'
-import { lifeOf, openImages, trialOf } from '../managed/keeper.ts'
-import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+import { incarnationOf, openImages, trialOf } from '../managed/keeper.ts'
+import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './keeper-messages.ts'
 
 /** Exit code of a child whose keeper is gone. */
 const EXIT_ORPHANED = 1
 
-const send = (message: KeptMessage): Promise<unknown> =>
+const send = (message: ChildMessage): Promise<unknown> =>
   new Promise(resolve => void process.send!(message, undefined, {}, resolve))
 
-class KeptChild {
+class SupervisedChild {
   /** The node's own file. */
   text = ''
   private readonly stop = new AbortController()
@@ -35,7 +35,7 @@ class KeptChild {
   private published: readonly AddressInfo[] = []
   private crashes: readonly Crash[] | undefined
 
-  receive(message: KeeperMessage, socket?: Socket): void {
+  receive(message: SupervisorMessage, socket?: Socket): void {
     if (message.putnext === 'file') {
       this.text = message.text
       this.crashes = message.crashes
@@ -58,7 +58,7 @@ class KeptChild {
       images.onChange = () => void send({ putnext: 'trial', id: trialOf(images) })
       const outcome = await runLife(plan, {
         signal: AbortSignal.any([signal, this.stop.signal]),
-        ...(await lifeOf(
+        ...(await incarnationOf(
           plan.features,
           plan.config,
           images,
@@ -73,7 +73,7 @@ class KeptChild {
         onReady: node => {
           if (!hasCaughtUp(node)) return
           this.node = node
-          for (const place of this.published) listPublished(node, place)
+          for (const endpoint of this.published) listPublished(node, endpoint)
           void send({ putnext: 'ready', ipc: node.ipc?.path ?? null })
         },
         onEnding: () => {
@@ -91,7 +91,7 @@ class KeptChild {
 }
 
 /** Ties this process to its keeper, before any code of a package runs. @returns null if no keeper started it */
-export async function joinKeeper(): Promise<KeptChild | null> {
+export async function joinSupervisor(): Promise<SupervisedChild | null> {
   // Programs that the node starts are not the keeper's children.
   delete process.env[KEEPER_VARIABLE]
   if (process.send === undefined) return null
@@ -99,8 +99,8 @@ export async function joinKeeper(): Promise<KeptChild | null> {
   tryShim()?.parentDeathSignal(constants.signals.SIGKILL)
   if (!process.connected) process.exit(EXIT_ORPHANED)
   process.once('disconnect', () => process.exit(EXIT_ORPHANED))
-  const child = new KeptChild()
-  process.on('message', (message, socket) => child.receive(message as KeeperMessage, socket as Socket))
+  const child = new SupervisedChild()
+  process.on('message', (message, socket) => child.receive(message as SupervisorMessage, socket as Socket))
   await once(process, 'message')
   setInterval(() => void send({ putnext: 'beat' }), BEAT_MS).unref()
   return child

@@ -33,13 +33,13 @@ it('a node that restarts waits for its turn, and does not register its certifica
     vi.restoreAllMocks()
     rmSync(directory, { recursive: true })
   })
-  const place = new ThisProcess(FEATURES)
-  await using lab = await InprocLab.start(parseLab('f', labIn(directory)), { place })
+  const location = new ThisProcess(FEATURES)
+  await using lab = await InprocLab.start(parseLab('f', labIn(directory)), { place: location })
   await until(() => register.mock.settledResults.some(({ type }) => type === 'fulfilled'))
   const first = lab.node('n1')
   vi.clearAllMocks()
 
-  await place['kept'].get('n1')!.crash('a test')
+  await location['kept'].get('n1')!.crash('a test')
   await until(() => lab.node('n1') !== first)
   await lab.node('n1').serving()
   expect(wait).toHaveBeenCalledOnce()
@@ -48,16 +48,16 @@ it('a node that restarts waits for its turn, and does not register its certifica
 
 it('the keeper of a paused node does not start it again until it continues', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'pn-place-'))
-  const place = new ThisProcess(FEATURES)
-  onTestFinished(() => place.kill('a').finally(() => rmSync(directory, { recursive: true })))
-  let lives = 0
+  const location = new ThisProcess(FEATURES)
+  onTestFinished(() => location.kill('a').finally(() => rmSync(directory, { recursive: true })))
+  let incarnations = 0
   const centre = { address: '127.0.0.1', directory }
-  await place.start(checkNodeConfig({ version: 1, name: 'a', centre }), () => lives++)
-  await place['kept'].get('a')!.crash('a test')
-  place.setPaused('a', true)
+  await location.start(checkNodeConfig({ version: 1, name: 'a', centre }), () => incarnations++)
+  await location['kept'].get('a')!.crash('a test')
+  location.setPaused('a', true)
   // The keeper waits 250 ms after a crash.
   await delay(600)
-  expect(lives).toBe(1)
-  place.setPaused('a', false)
-  await until(() => lives === 2)
+  expect(incarnations).toBe(1)
+  location.setPaused('a', false)
+  await until(() => incarnations === 2)
 })

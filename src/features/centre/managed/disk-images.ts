@@ -285,9 +285,12 @@ export class DiskImages implements Images {
     )
     const used = new Set(releases.map(keyOf))
     for (const key of this.verified.keys()) if (!used.has(key)) this.verified.delete(key)
-    const kept = [...this.images.map(one => this.pathOf(one)), ...releases.map(one => this.archiveOf(one))]
+    const retained = [
+      ...this.images.map(one => this.pathOf(one)),
+      ...releases.map(one => this.archiveOf(one)),
+    ]
     for (const folder of [this.folder, this.packages]) {
-      const others = (await this.list(folder)).filter(name => !kept.includes(join(folder, name)))
+      const others = (await this.list(folder)).filter(name => !retained.includes(join(folder, name)))
       for (const name of others) await this.disk.remove(join(folder, name))
       if (others.length > 0) await this.disk.syncFolder(folder)
     }

@@ -33,7 +33,7 @@ const FAILED_STARTS_MAX = 5
 const CRASHES_MAX = 256
 
 /** The keeper's side of one life. */
-export interface LifeControl {
+export interface RunControl {
   /** Asks the life to end in order. */
   readonly stop: AbortSignal
   /** Aborts if that takes too long. */
@@ -59,13 +59,13 @@ export interface NodeSupervisorOptions {
    */
   waitToStart?(signal: AbortSignal): Promise<() => void>
   /** Runs the node from the current image. Resolves when it has ended in order, and rejects if it fails. */
-  live(images: DiskImages, control: LifeControl): Promise<void>
+  live(images: DiskImages, control: RunControl): Promise<void>
 }
 
 /** The failure of a life whose trial took too long. */
 class CutOff extends StackError {}
 
-interface LifeEnd {
+interface RunEnd {
   hasStarted: boolean
   restartReason: string | null
   failure: Error | null
@@ -82,7 +82,7 @@ export function openImages(config: NodeConfig, directory: string, disk: Disk): P
 }
 
 /** The arguments of `Node.start` for a life. @throws StackError if the image and the own file do not fit together */
-export async function lifeOf(
+export async function incarnationOf(
   features: Features,
   ownConfig: NodeConfig,
   images: DiskImages,
@@ -99,7 +99,7 @@ export async function lifeOf(
 export const trialOf = (images: DiskImages): string | null => (images.isOnTrial ? images.current!.id : null)
 
 export class NodeSupervisor {
-  private readonly place: NodeSupervisorOptions
+  private readonly options: NodeSupervisorOptions
   private readonly signal: AbortSignal
   private hasEverStarted = false
   private failures = 0
@@ -109,8 +109,8 @@ export class NodeSupervisor {
   private failure: Error | null = null
 
   /** @param signal - ends the node in order, and then the keeper */
-  constructor(place: NodeSupervisorOptions, signal: AbortSignal) {
-    this.place = place
+  constructor(options: NodeSupervisorOptions, signal: AbortSignal) {
+    this.options = options
     this.signal = signal
   }
 
@@ -119,7 +119,7 @@ export class NodeSupervisor {
    * @throws StackError if the node has never started, and cannot start from its own file either
    */
   async run(): Promise<void> {
-    const release = this.place.machine.hold()
+    const release = this.options.machine.hold()
     try {
       while (!this.signal.aborted && (await this.runOnce()));
     } finally {
@@ -129,7 +129,7 @@ export class NodeSupervisor {
 
   /** @returns whether another life follows */
   private async runOnce(): Promise<boolean> {
-    const { machine, events } = this.place
+    const { machine, events } = this.options
     let images: DiskImages
     try {
       images = await this.nextImages()
@@ -139,7 +139,7 @@ export class NodeSupervisor {
       await this.pause()
       return true
     }
-    const letNextStart = this.place.waitToStart && (await this.place.waitToStart(this.signal))
+    const letNextStart = this.options.waitToStart && (await this.options.waitToStart(this.signal))
     if (this.signal.aborted) return false
     const hadImage = images.current !== null
     const since = machine.clock.now()
@@ -169,7 +169,7 @@ export class NodeSupervisor {
 
   /** Opens the images, and leaves one that has failed. */
   private async nextImages(): Promise<DiskImages> {
-    const { config, directory, disk, events } = this.place
+    const { config, directory, disk, events } = this.options
     const images = await openImages(config, directory, disk)
     for (const problem of images.problems) events.add('warn', 'keeper.image-refused', problem)
     const goBack = async (reason: string): Promise<void> => {
@@ -193,12 +193,12 @@ export class NodeSupervisor {
     return images
   }
 
-  private async watch(images: DiskImages, onStarted?: () => void): Promise<LifeEnd> {
-    const { catchUpMs, takeBackMs } = this.place.config.centre!
+  private async watch(images: DiskImages, onStarted?: () => void): Promise<RunEnd> {
+    const { catchUpMs, takeBackMs } = this.options.config.centre!
     // The follower goes back by itself after `takeBackMs`. This limit is for an image whose follower does not work.
     const trialMs = catchUpMs + 2 * takeBackMs
     const [stop, kill] = [new AbortController(), new AbortController()]
-    const end: LifeEnd = { hasStarted: false, restartReason: null, failure: null }
+    const end: RunEnd = { hasStarted: false, restartReason: null, failure: null }
     let trial: string | null = null
     let cancel = (): void => {}
     const ask = (): void => {
@@ -218,7 +218,7 @@ export class NodeSupervisor {
         ask()
       })
     }
-    const control: LifeControl = {
+    const control: RunControl = {
       stop: stop.signal,
       kill: kill.signal,
       crashes: this.crashes,
@@ -236,7 +236,7 @@ export class NodeSupervisor {
     images.onChange()
     this.signal.addEventListener('abort', ask)
     try {
-      await this.place.live(images, control)
+      await this.options.live(images, control)
     } catch (error) {
       end.failure ??= error instanceof Error ? error : new Error(String(error))
     }
@@ -253,7 +253,7 @@ export class NodeSupervisor {
 
   /** @returns a function that cancels the call */
   private later(ms: number, act: () => void): () => void {
-    const { machine } = this.place
+    const { machine } = this.options
     const at = after(machine.clock.now(), milliseconds(ms))
     // A distant alarm rings early.
     const ring = (): void => {

@@ -7,44 +7,44 @@ import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/p
 import type { CloseReport, Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import type { DiskImages } from './disk-images.ts'
-import { type LifeControl, lifeOf, NodeSupervisor, type NodeSupervisorOptions } from './keeper.ts'
+import { incarnationOf, NodeSupervisor, type NodeSupervisorOptions, type RunControl } from './keeper.ts'
 
-export class KeptNode implements Supervisor {
+export class SupervisedNode implements Supervisor {
   /** Null between two lives. */
   node: Node | null = null
   /** The first life that starts. */
   readonly first: Promise<Node>
   /** Resolves when no life is in the middle of its start. */
   private starting: Promise<unknown> = Promise.resolve()
-  private readonly place: SupervisorContext
+  private readonly context: SupervisorContext
   private readonly ending = new AbortController()
   private readonly done: Promise<void>
   private onFirst: (node: Node) => void = () => {}
   /** Ends the current life at once. */
   private endAbruptly: (reason: Error) => Promise<void> = async () => {}
 
-  constructor(place: SupervisorContext) {
-    this.place = place
+  constructor(context: SupervisorContext) {
+    this.context = context
     const live: NodeSupervisorOptions['live'] = (images, control) => this.live(images, control)
-    this.done = new NodeSupervisor({ ...place, live }, this.ending.signal).run()
+    this.done = new NodeSupervisor({ ...context, live }, this.ending.signal).run()
     this.first = new Promise((resolve, reject) => {
       this.onFirst = resolve
       this.done.then(() => reject(this.ending.signal.reason), reject)
     })
   }
 
-  private async live(images: DiskImages, control: LifeControl): Promise<void> {
-    const { place } = this
+  private async live(images: DiskImages, control: RunControl): Promise<void> {
+    const { context } = this
     const begin = async (): Promise<Node> => {
-      const { config, keeper } = await lifeOf(place.features, place.config, images, control)
-      return place.start(config, { keeper, events: place.events, signal: control.stop })
+      const { config, keeper } = await incarnationOf(context.features, context.config, images, control)
+      return context.start(config, { keeper, events: context.events, signal: control.stop })
     }
-    const start = place.machine.still?.(begin) ?? begin()
+    const start = context.machine.still?.(begin) ?? begin()
     this.starting = start.catch(() => {})
     const node = await start
     let detach: Awaited<ReturnType<LifeListener>>
     let closing: Promise<void> | null = null
-    const report = (closed: CloseReport): void => place.onEnded(node, closed)
+    const report = (closed: CloseReport): void => context.onEnded(node, closed)
     const release = async (): Promise<void> => {
       const pending = detach
       detach = undefined
@@ -63,7 +63,7 @@ export class KeptNode implements Supervisor {
         reject(reason)
       }
       const runInOrder = async (): Promise<void> => {
-        detach = await place.onLife?.(node)
+        detach = await context.onLife?.(node)
         control.started()
         this.onFirst(node)
         await anyAborted(control.stop)

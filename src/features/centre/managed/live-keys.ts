@@ -41,16 +41,16 @@ export function changedKeys(features: Features, before: NodeConfig, after: NodeC
 export function restartedServices(features: Features, before: NodeConfig, after: NodeConfig): string[] {
   const applied = withKeys(before, after, changedKeys(features, before, after).live)
   const changed = new Set(differing(before.services, applied.services))
-  const kept = configured(features, before.services).filter(({ name }) => applied.services[name] !== null)
+  const retained = configured(features, before.services).filter(({ name }) => applied.services[name] !== null)
   // A service may use one that comes later in the list.
   for (let count = 0; count < changed.size;) {
     count = changed.size
-    for (const { name, info } of kept) {
+    for (const { name, info } of retained) {
       const used = [...Object.keys(info.needs ?? {}), ...(info.uses?.(before) ?? [])]
       if (used.some(other => changed.has(other))) changed.add(name)
     }
   }
-  return kept.flatMap(({ name, info, options }) => {
+  return retained.flatMap(({ name, info, options }) => {
     if (!changed.has(name) || info.change !== undefined) return []
     if (info.split === undefined) return name
     const [from, to] = [info.split(options), info.split(applied.services[name])]

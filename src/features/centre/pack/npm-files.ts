@@ -14,10 +14,10 @@ type Packlist = (tree: object, options: object) => Promise<string[]>
 function loadPacklist(): Packlist {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), dirname(process.execPath)]
   // Outside Windows, the program is a link into npm's folder.
-  const places = folders.flatMap(one => [join(one, 'node_modules/npm/package.json'), join(one, 'npm')])
-  for (const place of places.filter(one => isAbsolute(one) && existsSync(one)))
+  const paths = folders.flatMap(one => [join(one, 'node_modules/npm/package.json'), join(one, 'npm')])
+  for (const path of paths.filter(one => isAbsolute(one) && existsSync(one)))
     try {
-      return createRequire(realpathSync(place))('npm-packlist')
+      return createRequire(realpathSync(path))('npm-packlist')
     } catch {
       // A version manager's wrapper. The real npm lies beside Node.
     }

@@ -25,8 +25,8 @@ export function readManifest(folder: string): PackageManifest {
 
 function installedFolder(name: string, from: string): string | null {
   // The slash keeps a name such as "buffer" from being taken for Node's own module.
-  const places = createRequire(join(from, 'index.js')).resolve.paths(`${name}/`) ?? []
-  const folder = places.map(place => join(place, name)).find(one => existsSync(join(one, 'package.json')))
+  const paths = createRequire(join(from, 'index.js')).resolve.paths(`${name}/`) ?? []
+  const folder = paths.map(path => join(path, name)).find(one => existsSync(join(one, 'package.json')))
   return folder === undefined ? null : realpathSync(folder)
 }
 
@@ -139,12 +139,12 @@ export class PackedFiles {
           )
         const visible = this.visibleFrom(path, name)
         if (found === null || visible === found) continue
-        const place = posix.join(visible === undefined ? '.' : path, 'node_modules', name)
-        this.placed.set(place, found)
+        const location = posix.join(visible === undefined ? '.' : path, 'node_modules', name)
+        this.placed.set(location, found)
         // A linked dependency is a folder with sources: npm has not yet left anything out.
         const published = found.split(sep).includes('node_modules') ? null : await publishedIn(found)
-        this.addFolder(found, place, file => published?.has(posix.relative(place, file)) ?? true)
-        waiting.push({ folder: found, path: place, manifest: readManifest(found) })
+        this.addFolder(found, location, file => published?.has(posix.relative(location, file)) ?? true)
+        waiting.push({ folder: found, path: location, manifest: readManifest(found) })
       }
     }
   }

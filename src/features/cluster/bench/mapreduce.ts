@@ -55,14 +55,14 @@ interface BenchSetup {
 }
 
 async function command(
-  place: BenchSetup,
+  setup: BenchSetup,
   file: string,
   args: readonly string[],
   signal?: AbortSignal,
 ): Promise<string> {
   const child = spawn(file, args, {
-    cwd: place.folder,
-    env: { ...process.env, ...place.environment },
+    cwd: setup.folder,
+    env: { ...process.env, ...setup.environment },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const stop = (): void => void child.kill()
@@ -83,7 +83,7 @@ const digestOf = (lines: string[]): string =>
 function shellArm(
   name: string,
   title: string,
-  place: BenchSetup,
+  setup: BenchSetup,
   program: string,
   check: (lines: string[]) => void,
 ): Arm {
@@ -94,20 +94,20 @@ function shellArm(
     parts: [],
     run: async ({ signal }) => {
       const began = performance.now()
-      await command(place, 'sh', ['-c', `${program} > ${name}`], signal)
+      await command(setup, 'sh', ['-c', `${program} > ${name}`], signal)
       const seconds = (performance.now() - began) / 1_000
-      check(readFileSync(join(place.folder, name), 'utf8').trimEnd().split('\n'))
+      check(readFileSync(join(setup.folder, name), 'utf8').trimEnd().split('\n'))
       return { [RATE]: TEXT_BYTES / MIB / seconds }
     },
   }
 }
 
 /** The nodes, the command and the module of docs/distributed/cluster-services.md#mapreduce. */
-function nodesArm(name: string, title: string, place: BenchSetup, check: (lines: string[]) => void): Arm {
+function nodesArm(name: string, title: string, setup: BenchSetup, check: (lines: string[]) => void): Arm {
   const cli = (args: readonly string[], signal?: AbortSignal): Promise<string> =>
-    command(place, process.execPath, [`${PACKAGE_ROOT}dist/cli/main.js`, ...args], signal)
+    command(setup, process.execPath, [`${PACKAGE_ROOT}dist/cli/main.js`, ...args], signal)
   const lab = `${PACKAGE_ROOT}docs/examples/labs/wordcount.yaml`
-  const output = join(place.folder, name)
+  const output = join(setup.folder, name)
   const job = async (signal?: AbortSignal): Promise<number> => {
     rmSync(output, { recursive: true, force: true })
     const what = [
@@ -121,7 +121,7 @@ function nodesArm(name: string, title: string, place: BenchSetup, check: (lines:
       '2',
     ]
     const reported = await cli(
-      ['mapreduce', 'wordcount/n1', ...what, '-i', place.text, '-o', output, '--json'],
+      ['mapreduce', 'wordcount/n1', ...what, '-i', setup.text, '-o', output, '--json'],
       signal,
     )
     return (JSON.parse(reported) as { result: { seconds: number } }).result.seconds
@@ -153,7 +153,7 @@ function armsOf(site: BenchSite): readonly Arm[] {
   mkdirSync(folder)
   const text = join(folder, 'text')
   writeText(text)
-  const place = {
+  const setup = {
     folder,
     text,
     environment: { LC_ALL: 'C', PUTNEXT_STATE_DIR: site.directory },
@@ -169,12 +169,12 @@ function armsOf(site: BenchSite): readonly Arm[] {
   const fold = (lines: string[]): void =>
     check(lines.map(line => line.trim().replace(/^(\d+) (.*)$/, '$2\t$1')))
   return [
-    nodesArm('nodes', 'three nodes', place, check),
-    shellArm('sort', 'tr, sort and uniq -c', place, `${words} | sort -S 1G --parallel=2 | uniq -c`, fold),
+    nodesArm('nodes', 'three nodes', setup, check),
+    shellArm('sort', 'tr, sort and uniq -c', setup, `${words} | sort -S 1G --parallel=2 | uniq -c`, fold),
     shellArm(
       'mawk',
       'tr and mawk',
-      place,
+      setup,
       `${words} | mawk '{ n[$0]++ } END { for (w in n) print w "\\t" n[w] }'`,
       check,
     ),

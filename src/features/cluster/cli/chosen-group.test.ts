@@ -32,14 +32,14 @@ describe('the group of a cluster command', () => {
   })
 
   it('is named in messages, and in the commands that they advise', () => {
-    const words = machineGroupWords('seats')
-    const refusal = new StoreRefusal('member-missing', undefined, words)
+    const wording = machineGroupWords('seats')
+    const refusal = new StoreRefusal('member-missing', undefined, wording)
     const worded = { message: 'that node is not a member of the group of seats' }
     expect(refusal).toMatchObject({
       ...worded,
       hint: '"putnext cluster members --machine seats" lists the members',
     })
     expect(maybeDone(refusal)).toMatchObject({ ...worded, mayHaveRun: true })
-    expect(words.command('add', 'n1', 'n2')).toBe('"putnext cluster add --machine seats n1 n2"')
+    expect(wording.command('add', 'n1', 'n2')).toBe('"putnext cluster add --machine seats n1 n2"')
   })
 })

@@ -3,7 +3,7 @@
 import { MachineV1Client, machineV1Procedures } from '../../../distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../../distributed/state-machine/port.ts'
 import { machineGroupWords } from '../../../distributed/state-machine/words.ts'
-import { type GroupWords, STORE_GROUP } from '../../../distributed/store/protocol/group-words.ts'
+import { type GroupWording, STORE_GROUP } from '../../../distributed/store/protocol/group-words.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -69,7 +69,7 @@ async function chooseGroup(invocation: Invocation, node: string): Promise<Chosen
 export interface GroupInvocation extends Invocation {
   /** Null for the store. */
   readonly machine: string | null
-  readonly words: GroupWords
+  readonly words: GroupWording
   readonly called: Pick<StoreTarget, 'port' | 'group'>
 }
 
@@ -82,8 +82,8 @@ export const onGroup =
   async invocation => {
     const { machine, port } = await chooseGroup(invocation, nodeIn(invocation.args))
     if (machine === null) return run({ ...invocation, machine, words: STORE_GROUP, called: { port } })
-    const words = machineGroupWords(machine)
-    return run({ ...invocation, machine, words, called: { port, group: calledMachine(machine) } })
+    const wording = machineGroupWords(machine)
+    return run({ ...invocation, machine, words: wording, called: { port, group: calledMachine(machine) } })
   }
 
 const hintFor = (machine: string): string =>

@@ -9,16 +9,16 @@ import { StackError } from '../../../stack/base/errors.ts'
  * @param first - the node that would found the store
  * @throws StackError `ERR_NOT_SUPPORTED` if `node` has a standalone store, `ERR_ALREADY` if it already shares a store
  */
-export function checkWaits(node: string, { stage }: MembersTold, first: string, words = STORE_GROUP): void {
+export function checkWaits(node: string, { stage }: MembersTold, first: string, wording = STORE_GROUP): void {
   if (stage === MemberStage.ALONE) throw hasItAlone(node)
   if (stage === MemberStage.WAITING) return
   const hint =
     node === first
-      ? `${words.command('add', node, 'NEW')} adds a node to that ${words.noun}`
-      : `to join it, type ${words.command('add', node, first)}; or stop ${node}, remove its directory, if its data may be deleted, and start it again`
+      ? `${wording.command('add', node, 'NEW')} adds a node to that ${wording.noun}`
+      : `to join it, type ${wording.command('add', node, first)}; or stop ${node}, remove its directory, if its data may be deleted, and start it again`
   throw new StackError(
     'ERR_ALREADY',
-    `${node} belongs to a ${words.noun} already; no ${words.noun} was bootstrapped`,
+    `${node} belongs to a ${wording.noun} already; no ${wording.noun} was bootstrapped`,
     {
       hint,
     },
@@ -30,17 +30,21 @@ export function checkIsNew(
   node: string,
   reported: MembersTold,
   before: readonly MembersTold[],
-  words = STORE_GROUP,
+  wording = STORE_GROUP,
 ): void {
   const same = before.find(({ name }) => name === reported.name)
   if (same === undefined) return
   if (same.self === reported.self)
-    throw new StackError('ERR_BAD_ARGUMENT', `${node} is named twice; no ${words.noun} was bootstrapped`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${node} is named twice; no ${wording.noun} was bootstrapped`, {
       hint: 'name each node once',
     })
-  throw new StackError('ERR_BAD_ARGUMENT', `two of these nodes call their ${words.noun} "${reported.name}"`, {
-    hint: `give ${node} another "name" in ${words.configKey}, and start it again`,
-  })
+  throw new StackError(
+    'ERR_BAD_ARGUMENT',
+    `two of these nodes call their ${wording.noun} "${reported.name}"`,
+    {
+      hint: `give ${node} another "name" in ${wording.configKey}, and start it again`,
+    },
+  )
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if the node has only its own loopback, where others would reach themselves */
@@ -59,27 +63,27 @@ export const hasItAlone = (node: string): StackError =>
 /** Advice on the failures that a store with a leader tolerates; null if there is nothing to improve. */
 export function ofTolerance(
   { members, witness, witnessSilent }: MembersTold,
-  words = STORE_GROUP,
+  wording = STORE_GROUP,
 ): string | null {
   const voters = members.filter(({ votes }) => votes)
   const silent = voters.filter(one => one.silent).map(({ name }) => name)
-  if (silent.length === 0) return ofVotes(voters.length, witness !== '', words)
+  if (silent.length === 0) return ofVotes(voters.length, witness !== '', wording)
   const needed =
     witness === '' || witnessSilent ? Math.floor(voters.length / 2) + 1 : Math.ceil(voters.length / 2)
   const spare = voters.length - silent.length - needed
   const [does, it] = silent.length === 1 ? ['does', 'it'] : ['do', 'them']
   const effect = spare > 0 ? `tolerates the loss of only ${spare} more` : 'stops if one more is down'
-  return `${silent.join(' and ')} ${does} not answer, so ${words.theGroup} of ${voters.length} members ${effect}. Start ${it}, or remove ${it} with ${words.command('remove')}`
+  return `${silent.join(' and ')} ${does} not answer, so ${wording.theGroup} of ${voters.length} members ${effect}. Start ${it}, or remove ${it} with ${wording.command('remove')}`
 }
 
 /** Advice if the number of votes is even without a quorum device, or odd with a quorum device. Otherwise null. */
-export function ofVotes(votes: number, hasDevice: boolean, words = STORE_GROUP): string | null {
+export function ofVotes(votes: number, hasDevice: boolean, wording = STORE_GROUP): string | null {
   if (votes % 2 === 1 && hasDevice)
-    return `a ${words.noun} with ${votes === 1 ? 'one member' : `${votes} members`} does not need its quorum device, which helps only with an even number of members. ${words.command('witness', 'NODE', 'none')} removes it`
+    return `a ${wording.noun} with ${votes === 1 ? 'one member' : `${votes} members`} does not need its quorum device, which helps only with an even number of members. ${wording.command('witness', 'NODE', 'none')} removes it`
   if (votes % 2 === 1 || votes === 0 || hasDevice) return null
-  const more = `add a member, or a quorum device with ${words.command('witness')}`
+  const more = `add a member, or a quorum device with ${wording.command('witness')}`
   if (votes === 2)
-    return `a ${words.noun} with two members stops if either is down. To tolerate one failure, ${more}`
+    return `a ${wording.noun} with two members stops if either is down. To tolerate one failure, ${more}`
   const down = votes / 2 - 1
   return `${votes} members tolerate the loss of ${down}, the same as ${votes - 1} members. To tolerate the loss of ${down + 1}, ${more}`
 }

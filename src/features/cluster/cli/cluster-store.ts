@@ -14,7 +14,7 @@ import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
 import { ETCD_CLUSTER } from '../../store/service/etcd-client/store-server.ts'
 import { type GroupInvocation, onGroup } from './chosen-group.ts'
 import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofTolerance } from './cluster-founders.ts'
-import { placeOfDevice, refusedAt } from './quorum-device.ts'
+import { deviceEndpoint, refusedAt } from './quorum-device.ts'
 
 const STAGES: Readonly<Record<MemberStage, string>> = {
   [MemberStage.ALONE]: 'has a store that is not replicated',
@@ -24,10 +24,10 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
 }
 
 function groupOf(invocation: GroupInvocation, node?: string): Group {
-  const { out, signal, called, words } = invocation
-  return new Group(storeCallerOf(invocation, signal, node, called).way, {
+  const { out, signal, called, words: wording } = invocation
+  return new Group(storeCallerOf(invocation, signal, node, called).link, {
     signal,
-    words,
+    words: wording,
     log: text => out.note(text),
   })
 }
@@ -35,10 +35,10 @@ function groupOf(invocation: GroupInvocation, node?: string): Group {
 /** A node on another machine is named by its address, and reached through a local node. */
 function groupAt(invocation: GroupInvocation, node: string, via: string): Group {
   if (isIP(node) === 0) return groupOf(invocation, node)
-  const { out, signal, called, words } = invocation
-  const place = { addresses: [node], ...called, hint: called.group?.hint ?? OTHER_HINT }
-  const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
-  return new Group(way, { signal, words, log: text => out.note(text) })
+  const { out, signal, called, words: wording } = invocation
+  const endpoint = { addresses: [node], ...called, hint: called.group?.hint ?? OTHER_HINT }
+  const { link } = new NodeStoreCaller(nodeClient(invocation, via), endpoint, signal)
+  return new Group(link, { signal, words: wording, log: text => out.note(text) })
 }
 
 const OTHER_HINT =
@@ -48,24 +48,24 @@ export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
 
 async function found(invocation: GroupInvocation): Promise<void> {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
-  const { words } = invocation
-  const places: MembersTold[] = []
+  const { words: wording } = invocation
+  const reports: MembersTold[] = []
   // Founding a store cannot be undone, so run all checks first.
   const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
   for (const [index, node] of [first, ...others].entries()) {
-    const place = reported[index]!
-    checkWaits(node, place, first, words)
-    checkIsNew(node, place, places, words)
-    if (others.length > 0) checkHasAddress(node, place)
-    places.push(place)
+    const report = reported[index]!
+    checkWaits(node, report, first, wording)
+    checkIsNew(node, report, reports, wording)
+    if (others.length > 0) checkHasAddress(node, report)
+    reports.push(report)
   }
   const group = groupOf(invocation, first)
   await group.found()
-  for (const [index, place] of places.slice(1).entries())
-    await group.add(place).catch(error => {
-      const left = others.slice(index).map(node => words.command('add', first, node))
+  for (const [index, report] of reports.slice(1).entries())
+    await group.add(report).catch(error => {
+      const left = others.slice(index).map(node => wording.command('add', first, node))
       invocation.out.warn(
-        `${words.theGroup} is founded, but lacks members: continue with ${left.join(', then ')}`,
+        `${wording.theGroup} is founded, but lacks members: continue with ${left.join(', then ')}`,
       )
       throw error
     })
@@ -74,10 +74,10 @@ async function found(invocation: GroupInvocation): Promise<void> {
 
 export const clusterAdd = onGroup(async invocation => {
   const node = invocation.args.required('NEW')
-  const place = await groupAt(invocation, node, invocation.args.required('NODE')).here()
-  if (place.stage === MemberStage.ALONE) throw hasItAlone(node)
-  checkHasAddress(node, place)
-  await changed(invocation, group => group.add(place))
+  const report = await groupAt(invocation, node, invocation.args.required('NODE')).here()
+  if (report.stage === MemberStage.ALONE) throw hasItAlone(node)
+  checkHasAddress(node, report)
+  await changed(invocation, group => group.add(report))
 })
 
 export const clusterRemove = onGroup(invocation =>
@@ -98,8 +98,8 @@ function memberOf({ args }: Invocation): string {
 
 export const clusterWitness = onGroup(async invocation => {
   const statusOf = (node: string) => nodeClient(invocation, node).status()
-  const place = await placeOfDevice(invocation.args.required('PLACE'), statusOf)
-  await changed(invocation, group => group.setWitness(place).catch(error => refusedAt(place, error)))
+  const endpoint = await deviceEndpoint(invocation.args.required('PLACE'), statusOf)
+  await changed(invocation, group => group.setWitness(endpoint).catch(error => refusedAt(endpoint, error)))
 })
 
 export const clusterMembers = onGroup(async invocation => {
@@ -132,7 +132,7 @@ async function changed(invocation: GroupInvocation, act: (group: Group) => Promi
 
 /** @param hung - the members whose disks hang */
 function report(
-  { out, machine, words }: GroupInvocation,
+  { out, machine, words: wording }: GroupInvocation,
   reported: MembersTold,
   hung = new Set<MemberTold>(),
 ): void {
@@ -156,7 +156,7 @@ function report(
   for (const { name } of hung)
     out.warn(`the disk of ${name} hangs: repair it, or replace the member. It returns when its disk does`)
   if (isLed) {
-    const text = hung.size > 0 ? null : ofTolerance(reported, words)
+    const text = hung.size > 0 ? null : ofTolerance(reported, wording)
     if (text !== null) out.note(text)
     return
   }

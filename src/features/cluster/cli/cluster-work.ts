@@ -73,10 +73,10 @@ export async function findCluster(invocation: Invocation, clientOf = plainStore)
   // An explicit port refers to the node's own store.
   if (store.length === 0 || invocation.args.number('port') !== undefined)
     return findSoon({ uptimeSeconds, signal }, () => read(clientOf(storeCallerOf(invocation)), given))
-  const patience = { uptimeSeconds, signal, leastMs: given === cluster ? JOIN_MS : 0 }
+  const waitOptions = { uptimeSeconds, signal, leastMs: given === cluster ? JOIN_MS : 0 }
   const caller = new NodeStoreCaller(node, { addresses: store, port, hint: STORE_HINT }, signal)
   const found = clientOf(caller)
-  return findSoon(patience, () => read(found, given))
+  return findSoon(waitOptions, () => read(found, given))
 }
 
 /** Finds a cluster's store, even if the cluster does not exist yet. A member node reports its own cluster and store. */

@@ -16,20 +16,20 @@ const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
  * @returns empty for no device
  * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_FOUND` if the node does not exist or has no witness
  */
-export async function placeOfDevice(
-  place: string,
+export async function deviceEndpoint(
+  endpoint: string,
   statusOf: (node: string) => Promise<Pick<NodeStatus, 'links' | 'services'>>,
 ): Promise<string> {
-  if (place === 'none') return ''
-  const [address = place, port = '1'] = splitHostPort(place)
-  if (place.startsWith('/') || (isIP(address) !== 0 && isPort(Number(port)))) return place
-  if (NODE_NAME.test(place)) return placeOfWitness(place, await statusOf(place))
-  throw new StackError('ERR_BAD_ARGUMENT', `"${place}" is not a valid location for a quorum device`, {
+  if (endpoint === 'none') return ''
+  const [address = endpoint, port = '1'] = splitHostPort(endpoint)
+  if (endpoint.startsWith('/') || (isIP(address) !== 0 && isPort(Number(port)))) return endpoint
+  if (NODE_NAME.test(endpoint)) return witnessEndpoint(endpoint, await statusOf(endpoint))
+  throw new StackError('ERR_BAD_ARGUMENT', `"${endpoint}" is not a valid location for a quorum device`, {
     hint: 'write a node, an address as 10.0.0.3 or 10.0.0.3:7382, the whole path of a folder, or none',
   })
 }
 
-function placeOfWitness(node: string, { links, services }: Pick<NodeStatus, 'links' | 'services'>): string {
+function witnessEndpoint(node: string, { links, services }: Pick<NodeStatus, 'links' | 'services'>): string {
   const [address] = links.flatMap(({ addresses }) => addresses).filter(isReachable)
   if (services.witness == null || address === undefined)
     throw new StackError('ERR_NOT_FOUND', `${node} is not a quorum device`, {
@@ -40,10 +40,10 @@ function placeOfWitness(node: string, { links, services }: Pick<NodeStatus, 'lin
 }
 
 /** Rethrows the members' refusal of a quorum device, adding the device's location, which their message omits. */
-export function refusedAt(place: string, error: unknown): never {
+export function refusedAt(endpoint: string, error: unknown): never {
   if (!(error instanceof StoreRefusal) || !error.reason.startsWith('witness-')) throw error
   const { code, message, hint } = error
-  throw new StackError(code, `${place}: ${message}`, {
+  throw new StackError(code, `${endpoint}: ${message}`, {
     cause: error,
     ...(hint === undefined ? {} : { hint }),
   })

@@ -34,10 +34,10 @@ links: [keeper -- s, w1 -- s, front -- s]
 it('stores of one directory have a folder each in it; in virtual time each has a disk', () => {
   const text =
     'version: 1\nname: l\ndefaults: {node: {services: {store: {directory: data}}}}\nnodes: {a: , b: }\nlinks: [a -- b]\n'
-  const places = (mode: string) =>
+  const endpoints = (mode: string) =>
     parseLab('l.yaml', text, { directory: '/srv/labs', mode }).nodes.map(node => node.services['store'])
-  expect(places('netns')).toEqual([{ directory: '/srv/labs/data/a' }, { directory: '/srv/labs/data/b' }])
-  expect(places('sim')).toEqual([{ directory: 'data' }, { directory: 'data' }])
+  expect(endpoints('netns')).toEqual([{ directory: '/srv/labs/data/a' }, { directory: '/srv/labs/data/b' }])
+  expect(endpoints('sim')).toEqual([{ directory: 'data' }, { directory: 'data' }])
 })
 
 it.skipIf(shimReason !== '')(

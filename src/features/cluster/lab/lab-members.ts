@@ -12,7 +12,7 @@ import { memberOf } from '../node-member.ts'
 const GROUP = 'work'
 /** Changes within this time, in ms, are reported together. */
 const REPORTED_AFTER_MS = 50
-const LOOK_MS = 200
+const POLL_MS = 200
 const WORK_PIECES = 6
 
 export class LabMembers extends Player {
@@ -33,7 +33,7 @@ export class LabMembers extends Player {
   /** Runs a node's program, which dies and restarts with the node. */
   private async run(name: string, pieces: readonly string[]): Promise<void> {
     let before: Node | null = null
-    for (; !this.isOver; await this.world.delay(LOOK_MS)) {
+    for (; !this.isOver; await this.world.delay(POLL_MS)) {
       const node = this.lab.names.includes(name) ? this.lab.node(name) : null
       if (node === null || node === before) continue
       before = node

@@ -62,9 +62,9 @@ export class LabWordCount extends Player {
     const member = memberOf(node)!
     const { signal } = this.ended
     const over = anyAborted(signal)
-    const place = new MemoryWorkplace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
+    const workplace = new MemoryWorkplace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
     const { store, cluster } = clusterOf(node)
-    const service = await MapReduceService.start({ host: node, member, store, cluster, name, place })
+    const service = await MapReduceService.start({ host: node, member, store, cluster, name, workplace })
     await over
     if (!this.lab.names.includes(name) || this.lab.node(name) !== node) return
     await service.close()

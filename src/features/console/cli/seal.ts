@@ -8,7 +8,7 @@ import type { TicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
 import { isLocalhost } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { KeptRevocations, readTicket } from '../../trust/ticket/ticket.ts'
+import { CachedRevocations, readTicket } from '../../trust/ticket/ticket.ts'
 
 interface ExpectedServer {
   readonly address: string
@@ -21,14 +21,14 @@ interface ExpectedServer {
 /** @throws StackError `ERR_ACCESS` */
 export async function sealWithTicket(
   socket: Duplex,
-  place: TicketPaths,
+  paths: TicketPaths,
   { address, node, serverName = address }: ExpectedServer,
   signal: AbortSignal,
 ): Promise<TLSSocket> {
-  const { credentials } = readTicket(place)
+  const { credentials } = readTicket(paths)
   const ending = new AbortController()
   socket.on('close', () => ending.abort())
-  await KeptRevocations.load(place, credentials).follow(ending.signal)
+  await CachedRevocations.load(paths, credentials).follow(ending.signal)
   const { key, chain: cert } = credentials.own!
   // The chain is verified below, by the same rules as everywhere else, before anything is sent.
   const sealed = connect({ socket, key, cert, rejectUnauthorized: false })

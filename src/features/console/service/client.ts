@@ -18,7 +18,7 @@ import {
 } from './protocol.ts'
 
 /** Time for a client to send its request, and to close after an error, in ms. */
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 /** Unsent bytes at which a client misses output that cannot wait for it. */
 const BACKLOG_BYTES_MAX = 1024 * 1024
 
@@ -50,7 +50,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
     this.address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
     this.peer = peerOf(socket)
     this.asker = networkAsker(this.peer, this.address)
-    this.timer = setTimeout(() => socket.resetAndDestroy(), PATIENCE_MS)
+    this.timer = setTimeout(() => socket.resetAndDestroy(), TIMEOUT_MS)
     socket.setNoDelay(true)
     socket.on('data', (bytes: Buffer) => this.receive(bytes))
     socket.on('drain', () => this.emit('drain'))
@@ -139,7 +139,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
     const { code, hint } = error instanceof StackError ? error : { code: 'ERR_HOST', hint: undefined }
     this.send({ type: 'error', code, message: (error as Error).message.slice(0, 1_000), hint })
     clearTimeout(this.timer)
-    this.timer = setTimeout(() => this.socket.resetAndDestroy(), PATIENCE_MS)
+    this.timer = setTimeout(() => this.socket.resetAndDestroy(), TIMEOUT_MS)
     this.finish()
   }
 

@@ -71,7 +71,7 @@ export class LabAttacks extends Player {
     const { network } = nodes[1]
     return {
       world,
-      say,
+      log: say,
       nodes,
       addresses: names.map(name => this.addressOf(name)),
       takeAddress(address) {

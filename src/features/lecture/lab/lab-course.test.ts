@@ -22,9 +22,9 @@ describe('events of a simulated lab', () => {
   })
 
   it('wordcount: the maps of a dead worker are done again, and the count is right', async () => {
-    const { said } = await play('mapreduce', 12)
-    expect(said).toMatch(/lost with their worker: [1-9]/)
-    expect(said).toContain('anna has the result, the same as its own count: be ')
+    const { said: messages } = await play('mapreduce', 12)
+    expect(messages).toMatch(/lost with their worker: [1-9]/)
+    expect(messages).toContain('anna has the result, the same as its own count: be ')
   })
 
   it('wordcount: a run without a length waits for the result', async () => {
@@ -49,9 +49,9 @@ describe('events of a simulated lab', () => {
   })
 
   it("reload: a node accepts only the author's newer module", async () => {
-    const { said, traffic } = await play('signed-modules', 10)
-    expect(said).toMatch(/refuses altered.*changed after signing.*refuses foreign.*not trusted/s)
-    expect(said).toMatch(/runs update.*refuses original.*is older/s)
+    const { said: messages, traffic } = await play('signed-modules', 10)
+    expect(messages).toMatch(/refuses altered.*changed after signing.*refuses foreign.*not trusted/s)
+    expect(messages).toMatch(/runs update.*refuses original.*is older/s)
     expect(traffic[0]!.answered).toBe(traffic[0]!.sent)
   })
 

@@ -15,20 +15,20 @@ const FOLDER = fileURLToPath(new URL('../../../../docs/examples/labs/fallacies/'
 const SECTIONS = sectionsOf('fallacies')
 
 async function story(name: string, seed?: number): Promise<BeliefReport & { said: string[] }> {
-  const said: string[] = []
+  const messages: string[] = []
   const lab = readLab(`${FOLDER}${name}.yaml`, seed === undefined ? {} : { seed })
   // The attacks in the lab of the fourth fallacy have tests of their own.
   const events = lab.events!.filter(({ action }) => action !== 'attack')
   const { beliefs } = await simulateLab<BeliefReports>(
     FEATURES,
     { ...lab, events },
-    { say: line => said.push(line) },
+    { say: line => messages.push(line) },
   )
   expect(beliefs).toHaveLength(1)
   // The handout has the story of the file as it is.
   if (seed === undefined)
-    expect(SECTIONS.get(name)).toContain(`${name}.yaml\n...\n${said.slice(2).join('\n')}\n...`)
-  return { ...beliefs[0]!, said }
+    expect(SECTIONS.get(name)).toContain(`${name}.yaml\n...\n${messages.slice(2).join('\n')}\n...`)
+  return { ...beliefs[0]!, said: messages }
 }
 
 describe('the fallacies of distributed computing', () => {
@@ -54,13 +54,13 @@ describe('the fallacies of distributed computing', () => {
   })
 
   it('1-reliable: a call that is repeated after a timeout counts twice; at most once, it does not', async () => {
-    const { naive, ours, said } = await story('1-reliable')
+    const { naive, ours, said: messages } = await story('1-reliable')
     expect(naive!.figures['total']).toBeGreaterThan(50)
     expect(naive!.isWell).toBe(false)
     expect(ours).toMatchObject({ isWell: true, figures: { times: 50, total: 50 } })
-    expect(said.at(-3)).toContain(`50 times, and it says ${naive!.figures['total']}: `)
-    expect(await story('1-reliable')).toEqual({ ...(await story('1-reliable', 1)), said })
-    expect((await story('1-reliable', 2)).said).not.toEqual(said)
+    expect(messages.at(-3)).toContain(`50 times, and it says ${naive!.figures['total']}: `)
+    expect(await story('1-reliable')).toEqual({ ...(await story('1-reliable', 1)), said: messages })
+    expect((await story('1-reliable', 2)).said).not.toEqual(messages)
   })
 
   it('1-reliable, with answers that come after the timeout: nothing is lost, and each call runs ten times', async () => {
@@ -72,9 +72,9 @@ describe('the fallacies of distributed computing', () => {
 
   it('1-reliable, with a link that loses everything: nothing arrives, and both say so', async () => {
     const text = readFileSync(`${FOLDER}1-reliable.yaml`, 'utf8').replace('loss: 10%', 'loss: 100%')
-    const said: string[] = []
-    await simulateLab(FEATURES, parseLab('lost.yaml', text), { say: line => said.push(line) })
-    expect(said.join('\n')).toMatch(
+    const messages: string[] = []
+    await simulateLab(FEATURES, parseLab('lost.yaml', text), { say: line => messages.push(line) })
+    expect(messages.join('\n')).toMatch(
       /it says 0: 50 did not arrive at all\n(?:.*\n)*.*our program did not get to its end: no answer came$/,
     )
   })
@@ -139,12 +139,12 @@ events:
   - at 0s: believe client server that=bandwidth times=1000
   - at 1s: kill server
 `
-    const said: string[] = []
+    const messages: string[] = []
     const { beliefs } = await simulateLab<BeliefReports>(FEATURES, parseLab('death.yaml', text), {
-      say: line => said.push(line),
+      say: line => messages.push(line),
     })
     expect(beliefs).toMatchObject([{ naive: null, ours: null }])
-    expect(said).toContain('1.000 s: the naive program did not get to its end: server has ended')
+    expect(messages).toContain('1.000 s: the naive program did not get to its end: server has ended')
   })
 
   it.each([

@@ -59,7 +59,7 @@ export class LabFallacies extends Player {
       nodes: names.map(name => this.lab.node(name)),
       addresses: names.map(name => this.addressOf(name)),
       ...(times === undefined ? {} : { times: Number(times) }),
-      say: this.announce,
+      log: this.announce,
       names: (store, node) => new Names(store, node.runtime),
     })
     this.announce(
@@ -75,8 +75,8 @@ export class LabFallacies extends Player {
   private async play(who: string, act: (scene: Scene) => Promise<Ending>, scene: () => Scene) {
     if (this.isStuck) return null
     try {
-      const place = scene()
-      const dead = place.nodes.map(async node => {
+      const ownScene = scene()
+      const dead = ownScene.nodes.map(async node => {
         await runtimeEnd(node)
         throw new Error(`${node.name} has ended`)
       })
@@ -86,7 +86,7 @@ export class LabFallacies extends Player {
           `it was not done after ${LIMIT_MS / 60_000} minutes; give it less to do, as in times=10`,
         )
       })
-      const ending = await Promise.race([act(place), late, ...dead])
+      const ending = await Promise.race([act(ownScene), late, ...dead])
       this.announce(`${who} ${ending.text}`)
       return ending
     } catch (error) {

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { RULES } from '../../../distributed/lecture/election/rules.ts'
-import { ELECTION_PORT, MEMBERS_MAX, PATIENCE_MS } from '../../../distributed/lecture/election/settings.ts'
+import { ELECTION_PORT, MEMBERS_MAX, NOMINATION_MS } from '../../../distributed/lecture/election/settings.ts'
 import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
 import { byName, from, ipAddress, portOption, wholeNumber } from '../../../node/services/options.ts'
 
@@ -41,9 +41,9 @@ const settings = v.pipe(
       ),
     ),
     patienceMs: v.pipe(
-      v.optional(wholeNumber(100, 60_000, PATIENCE), PATIENCE_MS),
+      v.optional(wholeNumber(100, 60_000, PATIENCE), NOMINATION_MS),
       v.description(
-        `Time to collect nominations, in milliseconds (${PATIENCE_MS}). Use at least eight times the ` +
+        `Time to collect nominations, in milliseconds (${NOMINATION_MS}). Use at least eight times the ` +
           'delay of a message',
       ),
     ),

@@ -15,13 +15,13 @@ export function requireDnsperf(): void {
 
 /** @param queries - path of a file with one name and type per line @returns answered queries per second */
 export async function runDnsperf(
-  place: PeerSite,
+  site: PeerSite,
   server: string,
   queries: string,
   { seconds, isTrial, signal }: Omit<LoadTimes, 'warmupSeconds'>,
 ): Promise<number> {
   const args = ['-s', server, '-d', queries, '-l', String(seconds)]
-  const text = await outputIn(place, 'dnsperf', args, seconds * 1_000 + PATIENCE_MS, signal)
+  const text = await outputIn(site, 'dnsperf', args, seconds * 1_000 + PATIENCE_MS, signal)
   return unlessStarved(parseDnsperf(text), { seconds, warmupSeconds: 0, isTrial }).perSecond
 }
 

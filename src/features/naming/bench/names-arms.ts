@@ -76,18 +76,18 @@ function nodeOf(site: BenchSite, { namespace }: PeerSite, label: string): NodePr
 }
 
 class Dnsmasq implements ArmProcess {
-  private readonly place: PeerSite
+  private readonly site: PeerSite
   private child: ChildProcess | null = null
 
-  constructor(place: PeerSite) {
-    this.place = place
+  constructor(site: PeerSite) {
+    this.site = site
   }
 
   async start(): Promise<void> {
     const alone = ['--keep-in-foreground', '--conf-file=/dev/null', '--pid-file=', '--user=root']
     const records = services.map(name => `--host-record=${name}.${DOMAIN},${SERVER}`)
     const words = [...alone, '--no-resolv', '--no-hosts', `--local=/${DOMAIN}/`, '--log-facility=/dev/null']
-    this.child = spawnIn(this.place, 'dnsmasq', [...words, ...records], { stdio: 'ignore' })
+    this.child = spawnIn(this.site, 'dnsmasq', [...words, ...records], { stdio: 'ignore' })
   }
 
   async stop(): Promise<void> {

@@ -29,7 +29,7 @@ export async function namesCaller(
   const given = invocation.args.number('port')
   const { names } = (await client.status()).services
   const elsewhere = names === null || names === undefined || given !== undefined ? null : names
-  const place =
+  const endpoint =
     elsewhere === null
       ? { node, port: given ?? STORE_PORT, hint: WITHOUT_NAMES }
       : {
@@ -37,7 +37,7 @@ export async function namesCaller(
           port: elsewhere.port,
           hint: `the file of ${node} says that names are there: cluster.store, or services.names.store`,
         }
-  return new NodeStoreCaller(client, place, signal)
+  return new NodeStoreCaller(client, endpoint, signal)
 }
 
 export async function openNames(invocation: Invocation, options: NamesOptions = {}): Promise<Names> {

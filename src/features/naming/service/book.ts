@@ -60,9 +60,9 @@ export class Book {
 
   /** @returns the service that changed; null if none did */
   apply(now: KeyValue): string | null {
-    const place = placeOf(now.key)
-    if (place === null) return null
-    const [service, name] = place
+    const parsed = parseKey(now.key)
+    if (parsed === null) return null
+    const [service, name] = parsed
     const instance = now.createRevision === 0n ? null : this.read(now)
     if (instance === null) this.remove(service, name)
     else this.add(instance)
@@ -85,15 +85,15 @@ export class Book {
   }
 
   private read({ key, value, createRevision: number }: KeyValue): Instance | null {
-    const place = placeOf(key)
-    return place === null
+    const parsed = parseKey(key)
+    return parsed === null
       ? null
-      : readInstance(this.xdr, { service: place[0], name: place[1], number }, value)
+      : readInstance(this.xdr, { service: parsed[0], name: parsed[1], number }, value)
   }
 }
 
 /** @returns null for a key that `Names` did not write */
-function placeOf(key: string): readonly [service: string, name: string] | null {
+function parseKey(key: string): readonly [service: string, name: string] | null {
   const [service, name, ...more] = key.slice(PREFIX.length).split('/')
   return isLabel(service) && isLabel(name) && more.length === 0 ? [service, name] : null
 }

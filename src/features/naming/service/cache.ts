@@ -121,15 +121,15 @@ export class NameCache implements Mirrored {
     const there = new Promise<void>(resolve => {
       const done = (): void => {
         this.time.timers.cancel(timer)
-        this.waiting.delete(look)
+        this.waiting.delete(check)
         resolve()
       }
-      const look = (): void => {
+      const check = (): void => {
         if (isThere() || this.isOver) done()
       }
       const timer = new Timer(done)
       this.time.timers.arm(timer, after(this.time.clock.now(), milliseconds(waitMs)))
-      this.waiting.add(look)
+      this.waiting.add(check)
     })
     await this.held(there)
     return isThere()

@@ -121,14 +121,14 @@ export function storedInstance(xdr: XdrBytes, given: InstanceFields): Uint8Array
 /** @returns null if this version cannot read it */
 export function readInstance(
   xdr: XdrBytes,
-  place: { readonly service: string; readonly name: string; readonly number: bigint },
+  parsed: { readonly service: string; readonly name: string; readonly number: bigint },
   value: Uint8Array,
 ): Instance | null {
   try {
     const { texts, isUdp, health, ...rest } = xdr.decode(storedXdr, value).entry
     return {
       ...rest,
-      ...place,
+      ...parsed,
       protocol: isUdp ? 'udp' : 'tcp',
       health: HEALTHS[health] ?? 'ill',
       text: Object.fromEntries(texts.map(({ name, value: text }) => [name, text])),

@@ -8,7 +8,7 @@ import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { NameCache, type NamesTime } from './cache.ts'
 import { checkDescribed, checkLabel, type Instance, type InstanceFields } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
-import { KeptRegistration, type Registration } from './registration.ts'
+import { type Registration, RenewedRegistration } from './registration.ts'
 
 /** Options of `new Names()`. */
 export interface NamesOptions {
@@ -70,11 +70,11 @@ export class Names {
   private readonly options: NamesOptions
   private readonly cache: NameCache
   /** This program's registrations, by store key. A key has two while one replaces the other. */
-  private readonly own = new Map<string, readonly KeptRegistration[]>()
+  private readonly own = new Map<string, readonly RenewedRegistration[]>()
   /** Registrations that the store may already show, although it has not confirmed them yet. */
-  private readonly unconfirmed = new Set<Promise<KeptRegistration>>()
+  private readonly unconfirmed = new Set<Promise<RenewedRegistration>>()
   /** Closed registrations that the cache may still show. */
-  private readonly closed = new Set<KeptRegistration>()
+  private readonly closed = new Set<RenewedRegistration>()
   /** Number of calls of {@link close}. */
   private closings = 0
 
@@ -138,8 +138,8 @@ export class Names {
     }
     const latestAddresses = options.addresses === undefined ? this.options.addresses : undefined
     const ttlMs = this.options.ttlMs ?? TTL_MS
-    const place = { store, time, ttlMs, latestAddresses, onEvent, onLease, onAgain }
-    const making = KeptRegistration.make(place, described)
+    const context = { store, time, ttlMs, latestAddresses, onEvent, onLease, onAgain }
+    const making = RenewedRegistration.make(context, described)
     const made = await making.finally(() => {
       isMade = true
       this.unconfirmed.delete(making)
@@ -210,19 +210,19 @@ export class Names {
     return this.cache.listen(onChange)
   }
 
-  private mayShow({ instance: { service, name, number } }: KeptRegistration): boolean {
+  private mayShow({ instance: { service, name, number } }: RenewedRegistration): boolean {
     const { book } = this.cache
     return book.revision < number || book.get(service, name)?.number === number
   }
 
-  private forget(made: KeptRegistration): void {
+  private forget(made: RenewedRegistration): void {
     if (this.mayShow(made)) this.closed.add(made)
     const others = (this.own.get(made.key) ?? []).filter(each => each !== made)
     if (others.length === 0) this.own.delete(made.key)
     else this.own.set(made.key, others)
   }
 
-  private compare(made: KeptRegistration): void {
+  private compare(made: RenewedRegistration): void {
     const { book } = this.cache
     const { service, name } = made.instance
     made.compare(book.get(service, name), book.revision)

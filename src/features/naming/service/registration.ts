@@ -6,7 +6,7 @@
 import { doIf, madeAt, put, remove, unchanged } from '../../../distributed/cluster/steps.ts'
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { KeptLease, type LeaseTime } from '../../../distributed/store/lease/lease.ts'
+import { type LeaseTime, RenewedLease } from '../../../distributed/store/lease/lease.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import { delay, untilAnswered } from '../../../stack/base/delay.ts'
@@ -43,7 +43,7 @@ export interface RegistrationContext {
   /** Called when the store has granted a lease, before the name is written under it. */
   readonly onLease: () => void
   /** Called after registering again. By then another program may already have replaced the instance. */
-  readonly onAgain: (made: KeptRegistration) => void
+  readonly onAgain: (made: RenewedRegistration) => void
 }
 
 /** Maximum attempts to claim a contended name. */
@@ -53,14 +53,14 @@ const RETRY_MS = 500
 /** Interval in ms at which an update looks whether its instance is registered again. */
 const POLL_MS = 50
 
-export class KeptRegistration implements Registration {
-  private readonly place: RegistrationContext
+export class RenewedRegistration implements Registration {
+  private readonly context: RegistrationContext
   private readonly xdr = new XdrBytes()
   /** The instance's key in the store. */
   readonly key: string
   private readonly over = new AbortController()
   private described: InstanceFields
-  private kept: KeptLease | null = null
+  private lease: RenewedLease | null = null
   private number = 0n
   /** Kept so that a second `close` gives the same answer. */
   private closing: Promise<void> | undefined
@@ -71,15 +71,15 @@ export class KeptRegistration implements Registration {
   /** Serializes the writes to the store. */
   private writing: Promise<unknown> = Promise.resolve()
 
-  private constructor(place: RegistrationContext, described: InstanceFields) {
-    this.place = place
+  private constructor(context: RegistrationContext, described: InstanceFields) {
+    this.context = context
     this.described = described
     this.key = keyOfInstance(described.service, described.name)
   }
 
   /** Claims a name, even from an earlier incarnation whose lease has not expired yet. */
-  static async make(place: RegistrationContext, described: InstanceFields): Promise<KeptRegistration> {
-    const made = new KeptRegistration(place, described)
+  static async make(context: RegistrationContext, described: InstanceFields): Promise<RenewedRegistration> {
+    const made = new RenewedRegistration(context, described)
     for (let attempt = 1; ; attempt++)
       try {
         await made.enter()
@@ -102,7 +102,7 @@ export class KeptRegistration implements Registration {
 
   /** Treats the registration as lost if, at `revision`, the store has something else under this name. */
   compare(found: Instance | null, revision: bigint): void {
-    if (revision >= this.number && found?.number !== this.number) this.kept?.lose()
+    if (revision >= this.number && found?.number !== this.number) this.lease?.lose()
   }
 
   private inTurn<T>(act: () => Promise<T>): Promise<T> {
@@ -115,25 +115,25 @@ export class KeptRegistration implements Registration {
   private enter(): Promise<void> {
     return this.inTurn(async () => {
       this.signal.throwIfAborted()
-      const { store, time, ttlMs } = this.place
+      const { store, time, ttlMs } = this.context
       const askedAt = time.clock.now()
       const grant = await store.grant({ ttlMs, savepoint: false })
-      const kept = new KeptLease(store, time, grant, askedAt)
-      this.place.onLease()
+      const lease = new RenewedLease(store, time, grant, askedAt)
+      this.context.onLease()
       try {
         this.number = this.revision = await this.take(grant.lease)
         this.signal.throwIfAborted()
-        this.kept = kept
-        kept.afterRenewal = () => this.followAddresses()
+        this.lease = lease
+        lease.afterRenewal = () => this.followAddresses()
       } catch (error) {
-        void kept.release().catch(() => {})
+        void lease.release().catch(() => {})
         throw error
       }
     })
   }
 
   private async take(lease: bigint): Promise<bigint> {
-    const { store } = this.place
+    const { store } = this.context
     const isFirst = this.number === 0n
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
       const value = storedInstance(this.xdr, this.described)
@@ -151,7 +151,7 @@ export class KeptRegistration implements Registration {
 
   /** Keeps the former addresses while there are no usable ones, since an instance needs some. */
   private followAddresses(): void {
-    const addresses = this.place.latestAddresses?.()
+    const addresses = this.context.latestAddresses?.()
     if (addresses === undefined || `${addresses}` === `${this.described.addresses}`) return
     const described = { ...this.described, addresses }
     try {
@@ -166,7 +166,7 @@ export class KeptRegistration implements Registration {
   /** Registers again whenever the lease was lost. */
   private async stay(): Promise<void> {
     while (!this.signal.aborted) {
-      await anyAborted(this.kept!.signal, this.signal)
+      await anyAborted(this.lease!.signal, this.signal)
       await this.enterAgain()
     }
   }
@@ -176,15 +176,15 @@ export class KeptRegistration implements Registration {
     while (!this.signal.aborted)
       try {
         await this.enter()
-        this.place.onAgain(this)
-        this.place.onEvent('warn', 'names.lost', `${service}/${name} was lost, and is registered again`)
+        this.context.onAgain(this)
+        this.context.onEvent('warn', 'names.lost', `${service}/${name} was lost, and is registered again`)
         return
       } catch (error) {
         if (this.signal.aborted) return
         if (error instanceof StackError && error.code === 'ERR_CONFLICT') {
-          this.place.onEvent('warn', 'names.replaced', error.message)
+          this.context.onEvent('warn', 'names.replaced', error.message)
           this.over.abort(error)
-        } else await delay(this.place.time, RETRY_MS)
+        } else await delay(this.context.time, RETRY_MS)
       }
   }
 
@@ -193,7 +193,7 @@ export class KeptRegistration implements Registration {
     const described = { ...this.described, ...changes }
     checkDescribed(described)
     this.described = described
-    const { time, ttlMs } = this.place
+    const { time, ttlMs } = this.context
     const endAt = after(time.clock.now(), milliseconds(ttlMs))
     try {
       while (!(await this.inTurn(() => this.rewrite()))) {
@@ -218,12 +218,12 @@ export class KeptRegistration implements Registration {
   /** @returns false if the instance must be registered again first */
   private async rewrite(): Promise<boolean> {
     this.signal.throwIfAborted()
-    const { kept, key, number } = this
-    if (kept === null || kept.signal.aborted) return false
-    const written = put(key, storedInstance(this.xdr, this.described), kept.grant.lease)
-    const { result, revision } = await doIf(this.place.store, [madeAt(key, number)], [written])
+    const { lease, key, number } = this
+    if (lease === null || lease.signal.aborted) return false
+    const written = put(key, storedInstance(this.xdr, this.described), lease.grant.lease)
+    const { result, revision } = await doIf(this.context.store, [madeAt(key, number)], [written])
     if (result.succeeded) this.revision = revision
-    else kept.lose()
+    else lease.lose()
     return result.succeeded
   }
 
@@ -235,7 +235,7 @@ export class KeptRegistration implements Registration {
     const rewrite = (): Promise<boolean> => this.inTurn(() => this.rewrite())
     for (let written: InstanceFields | null = null; written !== this.described && !signal.aborted;) {
       written = this.described
-      await untilAnswered(this.place.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
+      await untilAnswered(this.context.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
     }
     this.isBehind = false
   }
@@ -244,7 +244,7 @@ export class KeptRegistration implements Registration {
     if (this.signal.aborted) return this.closing
     const { service, name } = this.described
     this.over.abort(new StackError('ERR_STREAM_CLOSED', `the registration of ${service}/${name} was closed`))
-    this.closing = this.kept?.release()
+    this.closing = this.lease?.release()
     await this.closing
   }
 

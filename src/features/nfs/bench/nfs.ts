@@ -35,13 +35,13 @@ const READ = 'MB/s read'
 const COPIES = 'user-space copies of a byte read'
 const LEAST = 0.65
 /** Timeout per copy in ms, long enough for a busy machine. */
-const PATIENCE_MS = 300_000
+const TIMEOUT_MS = 300_000
 const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs', cmp: 'diffutils' }
 /** Round-trip copies before measuring, so that V8 compiles and each server opens its resources. */
 const WARM_UP_COPIES = 10
 /** Size of the warm-up file, as a fraction of the measured file. */
 const WARM_UP_PART = 1 / 10
-const PIECE_BYTES = 1024 * 1024
+const CHUNK_BYTES = 1024 * 1024
 /** Unit of the times in /proc. */
 const TICK_MS = 10
 
@@ -77,9 +77,9 @@ class Reserve {
 
   hold(): void {
     if (existsSync(this.path)) return
-    const piece = new Uint8Array(PIECE_BYTES)
+    const chunk = new Uint8Array(CHUNK_BYTES)
     const file = openSync(this.path, 'w')
-    for (let done = 0; done < this.bytes; done += PIECE_BYTES) writeFileSync(file, piece)
+    for (let done = 0; done < this.bytes; done += CHUNK_BYTES) writeFileSync(file, chunk)
     closeSync(file)
   }
 
@@ -87,8 +87,8 @@ class Reserve {
    * Frees the memory on the processor that needs it next, because the kernel keeps freed pages per processor.
    * @param place - selects that processor
    */
-  async release(place: PeerSite): Promise<void> {
-    await outputIn(place, 'rm', ['-f', this.path], PATIENCE_MS, undefined)
+  async release(site: PeerSite): Promise<void> {
+    await outputIn(site, 'rm', ['-f', this.path], TIMEOUT_MS, undefined)
   }
 }
 
@@ -100,7 +100,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
     file => new Reserve(join(site.memory, `for-${file}`), bytes),
   ) as [Reserve, Reserve]
   const copy = (from: string, to: string, signal: AbortSignal | undefined): Promise<string> =>
-    outputIn(client, 'nfs-cp', [from, to], PATIENCE_MS, signal)
+    outputIn(client, 'nfs-cp', [from, to], TIMEOUT_MS, signal)
   /** @param doing - the operation's name in the figures */
   const timed = async (
     doing: string,
@@ -143,7 +143,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
         const before = await copied?.()
         const read = await timed('read', url('copy'), back, forBack, 'near', times)
         const after = await copied?.()
-        await outputIn(client, 'cmp', [source, back], PATIENCE_MS, times.signal)
+        await outputIn(client, 'cmp', [source, back], TIMEOUT_MS, times.signal)
         // Round to a thousandth, so that the few bytes of file handle that the server copies per call do not show.
         const copies =
           before === undefined ? {} : { [COPIES]: Math.round((1_000 * (after! - before)) / bytes) / 1_000 }
@@ -157,13 +157,13 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
 }
 
 function ours(site: BenchSite, directory: string): Served {
-  const place = atEnd(site.namespace('files'), 'near')
-  tuneKernel(place)
-  receiveAtEnd(place)
+  const peerSite = atEnd(site.namespace('files'), 'near')
+  tuneKernel(peerSite)
+  receiveAtEnd(peerSite)
   const link = {
     name: TUN,
     driver: 'tun' as const,
-    netns: place.namespace,
+    netns: peerSite.namespace,
     addresses: [`${FAR}/24`],
     kernel: { addresses: [`${NEAR}/24`] },
   }
@@ -177,7 +177,7 @@ function ours(site: BenchSite, directory: string): Served {
   }
   const node = new NodeProcess({ directory: site.directory, config, end: 'far' })
   return {
-    client: place,
+    client: peerSite,
     parts: [node],
     server: node,
     url: name => `nfs://${FAR}/data/${name}?nfsport=2049&mountport=2049`,
@@ -218,7 +218,7 @@ EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Tran
 /** Writes a sparse file in which each piece begins with its offset, so that a lost or misplaced piece shows. */
 function writeSource(path: string, bytes: number): void {
   const file = openSync(path, 'w')
-  for (let at = 0; at < bytes; at += PIECE_BYTES) writeSync(file, String(at), at)
+  for (let at = 0; at < bytes; at += CHUNK_BYTES) writeSync(file, String(at), at)
   closeSync(file)
   truncateSync(path, bytes)
 }

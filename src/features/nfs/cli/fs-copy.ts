@@ -7,7 +7,7 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../../tools/cli/exit-code
 import type { Output } from '../../../tools/cli/output.ts'
 import { copyAllFiles } from '../client/copy-several.ts'
 import type { CopyPlace, CopyProgress } from '../client/index.ts'
-import { isFilesPlace } from '../client/place.ts'
+import { isNfsUrl } from '../client/place.ts'
 import { FileServers } from './fs-server.ts'
 
 /**
@@ -18,15 +18,18 @@ const EVERY_MS = 1_000
 export const fsCopy: CommandRun = invocation => {
   const { args, out, signal } = invocation
   const [from, to] = [args.list('FROM'), args.required('TO')]
-  if (!from.every(isFilesPlace) && !isFilesPlace(to))
+  if (!from.every(isNfsUrl) && !isNfsUrl(to))
     throw new UsageError('neither FROM nor TO is on a server', 'write nfs://HOST/EXPORT/PATH for one of them')
   return FileServers.use(invocation, async servers => {
-    const placeOf = async (text: string): Promise<CopyPlace> =>
-      isFilesPlace(text) ? servers.files(text) : text
+    const locationOf = async (text: string): Promise<CopyPlace> =>
+      isNfsUrl(text) ? servers.files(text) : text
     const sources: CopyPlace[] = []
-    for (const each of from) sources.push(await placeOf(each))
+    for (const each of from) sources.push(await locationOf(each))
     const options = { recursive: args.flag('recursive'), preserve: args.flag('preserve'), signal }
-    const done = await copyAllFiles(sources, await placeOf(to), { ...options, onProgress: progressOn(out) })
+    const done = await copyAllFiles(sources, await locationOf(to), {
+      ...options,
+      onProgress: progressOn(out),
+    })
     out.progressDone()
     for (const path of done.skipped)
       out.warn(`${path} was left out: it is not a file, directory or symbolic link`)

@@ -52,14 +52,14 @@ export class FileServers {
 
   /** @param url - `nfs://HOST/EXPORT/PATH` */
   async files(url: string): Promise<{ readonly files: Files; readonly path: string }> {
-    const place = placeOf(url)
-    const key = `${place.host} ${place.port}`
+    const endpoint = endpointOf(url)
+    const key = `${endpoint.host} ${endpoint.port}`
     let files = this.open.get(key)
     if (files === undefined) {
-      files = await this.connect(place)
+      files = await this.connect(endpoint)
       this.open.set(key, files)
     }
-    return { files, path: place.path }
+    return { files, path: endpoint.path }
   }
 
   private async connect({ host: name, port }: FilesPlace): Promise<Files> {
@@ -94,7 +94,7 @@ function pointAtNode(error: unknown): never {
   throw new StackError(error.code, error.message, { cause: error.cause, hint, mayHaveRun: false })
 }
 
-function placeOf(url: string): FilesPlace {
+function endpointOf(url: string): FilesPlace {
   try {
     return readPlace(url)
   } catch (error) {

@@ -48,7 +48,7 @@ beforeAll(async () => {
     port: 0,
     address: '127.0.0.1',
   })
-  url = `nfs://127.0.0.1:${server.places.find(({ transport }) => transport === 'tcp')!.port}`
+  url = `nfs://127.0.0.1:${server.listening.find(({ transport }) => transport === 'tcp')!.port}`
 })
 afterAll(async () => {
   await server.close()
@@ -151,11 +151,11 @@ describe('fs', () => {
     for (const [at, name] of names.entries()) lutimesSync(join(here, 'a', name), 5, 1_000.25 + at)
     expect(await fs(['cp', '-rp', join(here, 'a'), `${url}/data`])).toMatchObject({ code: 0 })
     expect(await fs(['cp', '-rp', `${url}/data/a`, join(here, 'back')])).toMatchObject({ code: 0 })
-    const kept = (top: string): number[][] =>
+    const retained = (top: string): number[][] =>
       names.map(name => lstatSync(join(top, name))).map(({ mode, mtimeMs }) => [mode, mtimeMs])
-    expect([kept(join(data, 'a')), kept(join(here, 'back'))]).toEqual([
-      kept(join(here, 'a')),
-      kept(join(here, 'a')),
+    expect([retained(join(data, 'a')), retained(join(here, 'back'))]).toEqual([
+      retained(join(here, 'a')),
+      retained(join(here, 'a')),
     ])
   })
 
@@ -235,10 +235,10 @@ describe('fs', () => {
     for (const name of ['a/x', 'a/y']) writeFileSync(join(here, name), name)
     mkdirSync(join(data, 'a/x'), { recursive: true })
     writeFileSync(join(data, 'a/b'), 'no directory')
-    const said = await fs(['cp', '-r', join(here, 'a'), `${url}/data`])
-    expect(said).toMatchObject({ code: 1, stdout: '1 file copied, 3 B; not copied: 2\n' })
-    expect(said.stderr).toMatch(/a\/b is there already, and is not a directory/)
-    expect(said.stderr).toMatch(/a\/x: /)
+    const messages = await fs(['cp', '-r', join(here, 'a'), `${url}/data`])
+    expect(messages).toMatchObject({ code: 1, stdout: '1 file copied, 3 B; not copied: 2\n' })
+    expect(messages.stderr).toMatch(/a\/b is there already, and is not a directory/)
+    expect(messages.stderr).toMatch(/a\/x: /)
     expect(readFileSync(join(data, 'a/y'), 'utf8')).toBe('a/y')
   })
 
@@ -247,8 +247,8 @@ describe('fs', () => {
     writeFileSync(join(data, 'a/b/x'), 'x')
     mkdirSync(join(here, 'back/a'), { recursive: true })
     symlinkSync('../../a', join(here, 'back/a/b'))
-    const said = await fs(['cp', '-r', `${url}/data/a`, join(here, 'back')])
-    expect(said).toMatchObject({
+    const messages = await fs(['cp', '-r', `${url}/data/a`, join(here, 'back')])
+    expect(messages).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('is there already, and is not a directory'),
     })
@@ -306,7 +306,7 @@ describe('fs', () => {
     [2, ['cp', directory, 'URL/data'], 'copy it with -r'],
     [1, ['cp', join(directory, 'nix'), 'URL/data'], 'there is no such file'],
   ])('exit code %i: %j', async (code, words, text) => {
-    const said = await fs(words.map(word => word.replace('URL', url)))
-    expect(said).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(text) })
+    const messages = await fs(words.map(word => word.replace('URL', url)))
+    expect(messages).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(text) })
   })
 })

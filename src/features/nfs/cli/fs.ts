@@ -50,8 +50,8 @@ function modeText({ type, mode }: FileStat): string {
   const bits = [...'rwxrwxrwx'].map((letter, at) => ((mode >> (8 - at)) & 1 ? letter : '-'))
   // As in ls(1), setuid, setgid and sticky are shown in the execute positions.
   for (const [at, letter] of [...'sst'].entries()) {
-    const place = 3 * at + 2
-    if ((mode >> (11 - at)) & 1) bits[place] = bits[place] === 'x' ? letter : letter.toUpperCase()
+    const index = 3 * at + 2
+    if ((mode >> (11 - at)) & 1) bits[index] = bits[index] === 'x' ? letter : letter.toUpperCase()
   }
   return TYPE_LETTERS[type] + bits.join('')
 }

@@ -13,7 +13,7 @@ import { isAway, isStatus, withChange } from './failure.ts'
 import { fileVersion } from './file-stat.ts'
 import { Files } from './files.ts'
 import { type Held, HeldFiles } from './held-files.ts'
-import { type KeptChange, KeptChanges, sumOf } from './kept-changes.ts'
+import { type QueuedChange, QueuedChanges, sumOf } from './kept-changes.ts'
 import type { FilesOptions } from './server-link.ts'
 import type { FileLocation } from './walk.ts'
 
@@ -21,7 +21,7 @@ const CACHE_BYTES = 64 * 1024 * 1024
 const CACHED_FILES = 4_096
 /** Most files whose version is remembered, including files that are no longer cached. */
 const SEEN_FILES = 65_536
-const PATIENCE_MS = 5_000
+const TIMEOUT_MS = 5_000
 /** Interval at which a leased file is revalidated anyway, in ms. Leases do not cover changes that bypass the server. */
 const CHECKED_MS = 30_000
 
@@ -89,14 +89,14 @@ export class CachedFiles {
   private readonly cached = new Map<string, Cached>()
   /** The version of each file that this client last read or wrote. */
   private readonly seen = new BoundedMap<string, string>(SEEN_FILES)
-  private readonly changes: KeptChanges
+  private readonly changes: QueuedChanges
   private bytes = 0
   private readonly sender: ChangeSender
   /** Number of writes that are being added to the queue. */
   private queuing = 0
   private isClosed = false
 
-  private constructor(files: Files, leases: HeldFiles, changes: KeptChanges, options: CachedFilesOptions) {
+  private constructor(files: Files, leases: HeldFiles, changes: QueuedChanges, options: CachedFilesOptions) {
     this.files = files
     this.leases = leases
     this.options = options
@@ -113,10 +113,10 @@ export class CachedFiles {
    * unreachable.
    */
   static async connect(host: SocketHost, place: string, options: CachedFilesOptions): Promise<CachedFiles> {
-    const files = await Files.connect(host, place, { patienceMs: PATIENCE_MS, ...options })
-    let changes: KeptChanges | null = null
+    const files = await Files.connect(host, place, { patienceMs: TIMEOUT_MS, ...options })
+    let changes: QueuedChanges | null = null
     try {
-      changes = await KeptChanges.open(options.directory, place, options.changesBytes ?? CACHE_BYTES)
+      changes = await QueuedChanges.open(options.directory, place, options.changesBytes ?? CACHE_BYTES)
       const leases = new HeldFiles(await files.caller(), host.runtime)
       await leases.begin()
       return new CachedFiles(files, leases, changes, options)
@@ -137,8 +137,8 @@ export class CachedFiles {
    * result.
    */
   async read(path: string): Promise<Uint8Array> {
-    const kept = this.changes.get(path)
-    if (kept !== undefined) return kept.bytes
+    const queued = this.changes.get(path)
+    if (queued !== undefined) return queued.bytes
     const cached = this.cached.get(path)
     if (cached !== undefined && this.isRight(cached)) {
       this.keep(path, cached)
@@ -164,11 +164,11 @@ export class CachedFiles {
     const checkedAt = this.files.runtime.clock.now()
     const seen = this.seen.get(path)
     const before = await this.files.find(path)
-    const held = before.way === null ? null : await this.leases.hold(before.way)
+    const held = before.trail === null ? null : await this.leases.hold(before.trail)
     // Look it up again: it may have changed before the leases began.
-    const spot = held === null ? before : await this.files.find(path)
-    const isSame = held !== null && sameWay(before, spot)
-    const version = fileVersion(spot.attributes)
+    const location = held === null ? before : await this.files.find(path)
+    const isSame = held !== null && sameWay(before, location)
+    const version = fileVersion(location.attributes)
     const bytes = cached?.version === version ? cached.bytes : await this.files.read(path)
     const now: Cached = { bytes, version, held: isSame ? held : null, checkedAt }
     // Do not overwrite a newer version that this client wrote meanwhile.
@@ -228,7 +228,7 @@ export class CachedFiles {
    * Sends a locally stored change, unless another client has changed the file.
    * @returns the version to use as the base of any newer local change
    */
-  private async reconcile(path: string, change: KeptChange): Promise<string | null> {
+  private async reconcile(path: string, change: QueuedChange): Promise<string | null> {
     const { bytes, base, sent } = change
     const checkedAt = this.files.runtime.clock.now()
     const there = await this.attributesAt(path)
@@ -271,9 +271,9 @@ export class CachedFiles {
     try {
       await this.options.onConflict(conflict)
     } catch (error) {
-      const place = conflict.copy === null ? 'still queued' : `in ${conflict.copy}`
+      const location = conflict.copy === null ? 'still queued' : `in ${conflict.copy}`
       process.emitWarning(
-        `onConflict failed for ${conflict.path}, whose change is ${place}: ${String(error)}`,
+        `onConflict failed for ${conflict.path}, whose change is ${location}: ${String(error)}`,
       )
     }
   }
@@ -311,6 +311,6 @@ export class CachedFiles {
 }
 
 function sameWay(a: FileLocation, b: FileLocation): boolean {
-  if (b.way === null || a.way?.length !== b.way.length) return false
-  return b.way.every(({ data }, at) => Buffer.compare(data, a.way![at]!.data) === 0)
+  if (b.trail === null || a.trail?.length !== b.trail.length) return false
+  return b.trail.every(({ data }, at) => Buffer.compare(data, a.trail![at]!.data) === 0)
 }

@@ -65,7 +65,7 @@ export class ChangeFiles {
       const { path } = change
       if (this.owned.has(path)) this.passedOver.add(path)
       // If two programs start at the same time, only one rename succeeds.
-      else if ((await explained(file, rename(file, this.placeOf(path)).catch(nullIf('ENOENT')))) !== null) {
+      else if ((await explained(file, rename(file, this.pathOf(path)).catch(nullIf('ENOENT')))) !== null) {
         this.owned.add(path)
         changes.push(change)
       }
@@ -98,12 +98,12 @@ export class ChangeFiles {
     const about = Buffer.from(`${JSON.stringify({ server: this.server, path, base, sent })}\n`)
     const title = `${TITLE} ${VERSION} ${sumOf(about)} ${sumOf(bytes)}\n`
     const content = Buffer.concat([Buffer.from(title), about, bytes])
-    await explained(this.folder, replaceWhole(new HostDisk(null), this.placeOf(path), content))
+    await explained(this.folder, replaceWhole(new HostDisk(null), this.pathOf(path), content))
     this.owned.add(path)
   }
 
   async remove(path: string): Promise<void> {
-    await explained(this.folder, rm(this.placeOf(path), { force: true }))
+    await explained(this.folder, rm(this.pathOf(path), { force: true }))
     this.owned.delete(path)
   }
 
@@ -112,7 +112,7 @@ export class ChangeFiles {
     return this.mark.remove()
   }
 
-  private placeOf(path: string): string {
+  private pathOf(path: string): string {
     const hash = createHash('sha256').update(`${this.server}\0${path}`).digest('hex').slice(0, 32)
     return join(this.folder, `${this.mark.id}-${hash}.change`)
   }

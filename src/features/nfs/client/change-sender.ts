@@ -3,7 +3,7 @@ import { backoff, pause } from '../../../stack/base/delay.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { isAway, UnknownChange } from './failure.ts'
-import type { KeptChange, KeptChanges } from './kept-changes.ts'
+import type { QueuedChange, QueuedChanges } from './kept-changes.ts'
 
 /** Pause between attempts, in ms. It grows while the server refuses. */
 const RETRY_MS = 1_000
@@ -11,16 +11,16 @@ const RETRY_MAX_MS = 8_000
 
 export interface ChangeTarget {
   /** @returns the version to use as the base of any newer change */
-  send(path: string, change: KeptChange): Promise<string | null>
+  send(path: string, change: QueuedChange): Promise<string | null>
   /** Called once for each refused version of a file. */
-  onRefused(path: string, change: KeptChange, error: StackError): void
+  onRefused(path: string, change: QueuedChange, error: StackError): void
 }
 
 export class ChangeSender {
-  private readonly changes: KeptChanges
+  private readonly changes: QueuedChanges
   private readonly runtime: Runtime
   private readonly target: ChangeTarget
-  private readonly refused = new WeakSet<KeptChange>()
+  private readonly refused = new WeakSet<QueuedChange>()
   /** Callers of {@link synced}. */
   private readonly waiters: { resolve(): void; reject(error: unknown): void }[] = []
   /** Ends the pause between two rounds. */
@@ -28,7 +28,7 @@ export class ChangeSender {
   private isRunning = false
   private isClosed = false
 
-  constructor(changes: KeptChanges, runtime: Runtime, target: ChangeTarget) {
+  constructor(changes: QueuedChanges, runtime: Runtime, target: ChangeTarget) {
     this.changes = changes
     this.runtime = runtime
     this.target = target

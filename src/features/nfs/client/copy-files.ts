@@ -97,15 +97,18 @@ async function copyItem(
   return copy.run(item, parent, name)
 }
 
-export function endOf(place: CopyPlace, other: CopyPlace): EndAt {
-  if (typeof place === 'string') {
+export function endOf(location: CopyPlace, other: CopyPlace): EndAt {
+  if (typeof location === 'string') {
     if (typeof other === 'string')
       throw new StackError('ERR_BAD_ARGUMENT', 'both places are on this host', {
         hint: 'use cp, or name a server: nfs://HOST/EXPORT/PATH',
       })
-    return { tree: new LocalTree(other.files.runtime) as End, path: place }
+    return { tree: new LocalTree(other.files.runtime) as End, path: location }
   }
-  return { tree: new RemoteTree(place.files, place.files.runtime) as unknown as End, path: place.path }
+  return {
+    tree: new RemoteTree(location.files, location.files.runtime) as unknown as End,
+    path: location.path,
+  }
 }
 
 /** @returns where the copy goes */

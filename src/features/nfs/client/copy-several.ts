@@ -104,7 +104,7 @@ class SeveralCopies {
   }
 }
 
-const pathOf = (place: CopyPlace): string => (typeof place === 'string' ? place : place.path)
+const pathOf = (location: CopyPlace): string => (typeof location === 'string' ? location : location.path)
 
 const sameName = (source: string, earlier: string): StackError =>
   new StackError('ERR_ALREADY', `${source} would overwrite the copy of ${earlier}`, {

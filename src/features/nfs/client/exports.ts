@@ -75,10 +75,10 @@ export class Exports {
       }
     // Some servers list no exports, or not all. Then only trying MOUNT shows which prefix of the path is the export.
     for (let depth = 1; depth <= Math.min(names.length, UNLISTED_DEPTH_MAX); depth++) {
-      const place = `/${names.slice(0, depth).join('/')}`
+      const path = `/${names.slice(0, depth).join('/')}`
       try {
-        const volume = await this.volume(place)
-        this.unlisted.add(place)
+        const volume = await this.volume(path)
+        this.unlisted.add(path)
         return volume
       } catch (error) {
         unlessAway(error)

@@ -320,10 +320,10 @@ export class Files {
    */
   find(path: string, follows = true): Promise<FileLocation> {
     return this.within(path, async (volume, names) => {
-      const spot = await walk(volume, names, path, follows || path.endsWith('/'))
-      if (path.endsWith('/') && spot.attributes.type !== Ftype3.NF3DIR)
+      const location = await walk(volume, names, path, follows || path.endsWith('/'))
+      if (path.endsWith('/') && location.attributes.type !== Ftype3.NF3DIR)
         throw new FilesError(Nfsstat3.NFS3ERR_NOTDIR, path)
-      return spot
+      return location
     })
   }
 

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { StackError } from '../../../stack/base/errors.ts'
 import { ChangeFiles, type StoredChange } from './change-files.ts'
 
-export interface KeptChange {
+export interface QueuedChange {
   readonly bytes: Uint8Array
   /** Version of the server's file that this client saw last; null if it saw none. */
   readonly base: string | null
@@ -16,10 +16,10 @@ export interface KeptChange {
   isSent: boolean
 }
 
-export class KeptChanges {
+export class QueuedChanges {
   private readonly files: ChangeFiles
   private readonly maxBytes: number
-  private readonly changes = new Map<string, KeptChange>()
+  private readonly changes = new Map<string, QueuedChange>()
   private bytes = 0
   /** Serializes all updates, so that no change is sent or replaced before its successor is on disk. */
   private storing: Promise<unknown> = Promise.resolve()
@@ -30,16 +30,16 @@ export class KeptChanges {
   }
 
   /** @returns the changes, including any that an earlier program left for the same server @throws StackError */
-  static async open(folder: string, server: string, maxBytes: number): Promise<KeptChanges> {
+  static async open(folder: string, server: string, maxBytes: number): Promise<QueuedChanges> {
     const files = await ChangeFiles.open(folder, server)
-    const kept = new KeptChanges(files, maxBytes)
+    const queued = new QueuedChanges(files, maxBytes)
     try {
-      for (const change of await files.left()) kept.adopt(change)
+      for (const change of await files.left()) queued.adopt(change)
     } catch (error) {
       await files.close()
       throw error
     }
-    return kept
+    return queued
   }
 
   private adopt({ path, bytes, base, sent = [] }: StoredChange): void {
@@ -50,7 +50,7 @@ export class KeptChanges {
     return [...this.changes.keys()]
   }
 
-  get(path: string): KeptChange | undefined {
+  get(path: string): QueuedChange | undefined {
     return this.changes.get(path)
   }
 
@@ -75,7 +75,7 @@ export class KeptChanges {
         },
       )
     // Keep the latest content, but the base version of the first unsent change.
-    const change = (): KeptChange =>
+    const change = (): QueuedChange =>
       old === undefined
         ? { bytes, base, sent: [], isSent }
         : { bytes, base: old.base, sent: old.isSent ? [...old.sent, sumOf(old.bytes)] : old.sent, isSent }
@@ -84,7 +84,7 @@ export class KeptChanges {
     this.set(path, change())
   }
 
-  private set(path: string, change: KeptChange | undefined): void {
+  private set(path: string, change: QueuedChange | undefined): void {
     this.bytes += (change?.bytes.length ?? 0) - (this.changes.get(path)?.bytes.length ?? 0)
     if (change === undefined) this.changes.delete(path)
     else this.changes.set(path, change)
@@ -100,12 +100,12 @@ export class KeptChanges {
    * Records that the server has a change, and drops it unless a newer one exists.
    * @param version - the server's version, which becomes the base of any newer change
    */
-  done(path: string, change: KeptChange, version: string | null): Promise<void> {
+  done(path: string, change: QueuedChange, version: string | null): Promise<void> {
     // If the folder cannot be updated, nothing is lost: the next program compares its files with the server's.
     return this.inTurn(() => this.settle(path, change, version)).catch(() => {})
   }
 
-  private async settle(path: string, change: KeptChange, version: string | null): Promise<void> {
+  private async settle(path: string, change: QueuedChange, version: string | null): Promise<void> {
     const now = this.changes.get(path)
     if (now !== undefined && now !== change) {
       // After a conflict, the server may still hold an earlier version that we sent, so keep those checksums.

@@ -55,26 +55,26 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
 
   /** @param path - as the user gave it; a symbolic link is followed @returns null if it does not exist */
   async find(path: string): Promise<Item<string> | null> {
-    let place = toWireName(path)
-    let found = await statsAt(place)
-    if (found === null && isVague(nameOf(place))) {
-      place = await this.meant(place)
-      found = await statsAt(place)
+    let location = toWireName(path)
+    let found = await statsAt(location)
+    if (found === null && isVague(nameOf(location))) {
+      location = await this.meant(location)
+      found = await statsAt(location)
     }
-    return found === null ? null : itemOf(place, nameOf(place), found)
+    return found === null ? null : itemOf(location, nameOf(location), found)
   }
 
   async slot(parent: Item<string>, name: string, top: Item<string> | null): Promise<CopySlot<string>> {
-    const place = below(parent.place, name)
-    const found = await statsAt(place, lstat)
-    if (found?.isSymbolicLink() !== true) return { parent, name, old: found && itemOf(place, name, found) }
-    const target = await statsAt(place)
-    if (target === null) throw danglingLink(fromWireName(place))
-    const real = await realPlace(place)
-    if (top !== null && !real.startsWith(below(await realPlace(top.place), '')))
+    const location = below(parent.location, name)
+    const found = await statsAt(location, lstat)
+    if (found?.isSymbolicLink() !== true) return { parent, name, old: found && itemOf(location, name, found) }
+    const target = await statsAt(location)
+    if (target === null) throw danglingLink(fromWireName(location))
+    const real = await realLocation(location)
+    if (top !== null && !real.startsWith(below(await realLocation(top.location), '')))
       throw new StackError(
         'ERR_ALREADY',
-        `${fromWireName(place)} is a symbolic link that leads out of ${top.path}`,
+        `${fromWireName(location)} is a symbolic link that leads out of ${top.path}`,
         {
           hint: 'remove the link, or copy this file by its name',
         },
@@ -85,53 +85,53 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   /** Finds a name that is not valid UTF-8 by its lossy form, since a command line cannot carry the invalid bytes. */
-  private async meant(place: string): Promise<string> {
-    const above = place.replace(/[^/]*\/*$/, '')
+  private async meant(location: string): Promise<string> {
+    const above = location.replace(/[^/]*\/*$/, '')
     const names = await readdir(raw(above || '.'), { encoding: 'latin1' }).catch(() => [])
     const found = alike(
-      nameOf(place),
+      nameOf(location),
       names.map(name => ({ name })),
     )
-    return found.length === 1 ? above + found[0]!.name : place
+    return found.length === 1 ? above + found[0]!.name : location
   }
 
   async list(directory: Item<string>): Promise<readonly Item<string>[]> {
-    const { place } = directory
-    const names = await explained(place, readdir(raw(place), { encoding: 'buffer' }))
+    const { location } = directory
+    const names = await explained(location, readdir(raw(location), { encoding: 'buffer' }))
     const items: Item<string>[] = []
     for (const bytes of names) {
       const name = bytes.toString('latin1')
-      const path = below(place, name)
+      const path = below(location, name)
       const found = await statsAt(path, lstat)
       // A file that has vanished fails when it is read, and keeps no other file back.
-      const vanished = { ...directory, type: 'file', name, place: path, path: fromWireName(path) } as const
+      const vanished = { ...directory, type: 'file', name, location: path, path: fromWireName(path) } as const
       items.push(found === null ? vanished : itemOf(path, name, found))
     }
     return items
   }
 
-  async readlink({ place }: Item<string>): Promise<string> {
-    return (await explained(place, readlink(raw(place), { encoding: 'buffer' }))).toString('latin1')
+  async readlink({ location }: Item<string>): Promise<string> {
+    return (await explained(location, readlink(raw(location), { encoding: 'buffer' }))).toString('latin1')
   }
 
-  async *bytes({ place, name, path }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
-    const file = await explained(place, open(raw(place), 'r'))
-    const look = async (): Promise<Item<string>> =>
-      itemOf(place, name, await explained(place, file.stat(BIG)))
+  async *bytes({ location, name, path }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
+    const file = await explained(location, open(raw(location), 'r'))
+    const stat = async (): Promise<Item<string>> =>
+      itemOf(location, name, await explained(location, file.stat(BIG)))
     try {
-      const opened = await look()
-      yield* steadyBytes(path, opened, () => chunksOf(file, opened, keeps), look)
+      const opened = await stat()
+      yield* steadyBytes(path, opened, () => chunksOf(file, opened, keeps), stat)
     } finally {
       await file.close()
     }
   }
 
   async directory(parent: Item<string>, name: string, mode: number): Promise<Item<string>> {
-    const place = below(parent.place, name)
-    await mkdir(raw(place), mode | 0o700).catch(error => {
-      if (error.code !== 'EEXIST') throw failure(place, error)
+    const location = below(parent.location, name)
+    await mkdir(raw(location), mode | 0o700).catch(error => {
+      if (error.code !== 'EEXIST') throw failure(location, error)
     })
-    const found = itemOf(place, name, await explained(place, lstat(raw(place), BIG)))
+    const found = itemOf(location, name, await explained(location, lstat(raw(location), BIG)))
     // Refuse a symbolic link here: it would redirect the server's files to an arbitrary place.
     if (found.type !== 'directory')
       throw new StackError('ERR_ALREADY', `${found.path} is there already, and is not a directory`, {
@@ -145,18 +145,18 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     { mode, setsMode, hasHoles }: FileLike,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
-    const place = below(parent.place, name)
-    await this.replace(parent, place, async draft => {
+    const location = below(parent.location, name)
+    await this.replace(parent, location, async draft => {
       // No other user may open the draft before it has its owner and mode.
       const file = await open(raw(draft), 'wx', old === null ? mode : 0o600)
       try {
         const chown = (uid: number | null, gid: number): Promise<boolean> =>
           file.chown(uid ?? -1, gid).then(() => true, unlessForbidden)
-        const kept =
+        const inherited =
           old &&
           (await inheritOwner(
             setsMode ? { ...old, mode } : old,
-            await aclAt(place),
+            await aclAt(location),
             await file.stat(),
             chown,
           ))
@@ -174,10 +174,10 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
         }
         if (hasHoles) await file.truncate(size)
         // Without a list of its own, the draft loses the one that it got from its directory.
-        if (kept !== null)
-          await writeAcl(OWN_IDENTITY, file.fd, 'access', isExtended(kept.acl) ? kept.acl : [])
+        if (inherited !== null)
+          await writeAcl(OWN_IDENTITY, file.fd, 'access', isExtended(inherited.acl) ? inherited.acl : [])
         // Some file systems, such as FAT, have one mode for all files.
-        if (kept !== null) await file.chmod(kept.mode).catch(unlessForbidden)
+        if (inherited !== null) await file.chmod(inherited.mode).catch(unlessForbidden)
         await file.datasync()
       } finally {
         await file.close()
@@ -186,7 +186,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   link(parent: Item<string>, name: string, target: string): Promise<void> {
-    return this.replace(parent, below(parent.place, name), draft => symlink(raw(target), raw(draft)))
+    return this.replace(parent, below(parent.location, name), draft => symlink(raw(target), raw(draft)))
   }
 
   async preserve(
@@ -194,34 +194,35 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     name: string | null,
     { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
   ): Promise<void> {
-    const place = name === null ? parent.place : below(parent.place, name)
+    const location = name === null ? parent.location : below(parent.location, name)
     // A directory keeps the set-group-ID bit that it has inherited.
     const inherited = name === null ? parent.mode & 0o2000 : 0
-    if (type !== 'link') await explained(place, chmod(raw(place), mode | inherited))
-    await explained(place, lutimes(raw(place), secondsOf(times.atime), secondsOf(times.mtime)))
+    if (type !== 'link') await explained(location, chmod(raw(location), mode | inherited))
+    await explained(location, lutimes(raw(location), secondsOf(times.atime), secondsOf(times.mtime)))
   }
 
   private async replace(
     parent: Item<string>,
-    place: string,
+    location: string,
     make: (draft: string) => Promise<void>,
   ): Promise<void> {
-    const there = await lstat(raw(place), BIG).then(typeOf, () => 'file')
-    if (there === 'device' || there === 'pipe' || there === 'socket') throw noFile(fromWireName(place), there)
-    const draft = below(parent.place, draftName(this.runtime))
+    const there = await lstat(raw(location), BIG).then(typeOf, () => 'file')
+    if (there === 'device' || there === 'pipe' || there === 'socket')
+      throw noFile(fromWireName(location), there)
+    const draft = below(parent.location, draftName(this.runtime))
     try {
       await make(draft)
-      await rename(raw(draft), raw(place))
+      await rename(raw(draft), raw(location))
     } catch (error) {
       await unlink(raw(draft)).catch(() => {})
-      throw failure(place, error)
+      throw failure(location, error)
     }
   }
 }
 
 async function* chunksOf(
   file: FileHandle,
-  { place, size, hasHoles }: Item<string>,
+  { location, size, hasHoles }: Item<string>,
   keeps: boolean,
 ): AsyncGenerator<FileChunk> {
   const chunkBytes = Math.max(4_096, Math.min(CHUNK_BYTES, size + 1))
@@ -229,7 +230,7 @@ async function* chunksOf(
   for (let offset = 0; ;) {
     const start = hasHoles ? await dataAfter(file, offset) : offset
     if (start > offset) yield start - offset
-    const { bytesRead } = await explained(place, file.read(chunk, 0, chunk.length, start))
+    const { bytesRead } = await explained(location, file.read(chunk, 0, chunk.length, start))
     if (bytesRead === 0) return
     offset = start + bytesRead
     yield chunk.subarray(0, bytesRead)
@@ -237,9 +238,9 @@ async function* chunksOf(
   }
 }
 
-async function aclAt(place: string): Promise<Acl> {
+async function aclAt(location: string): Promise<Acl> {
   if (process.platform !== 'linux') return []
-  const file = await open(raw(place), O_PATH).catch(error => {
+  const file = await open(raw(location), O_PATH).catch(error => {
     if (error.code !== 'ENOENT') throw error
   })
   return file === undefined ? [] : readAcl(file.fd, 'access').finally(() => file.close())
@@ -250,22 +251,22 @@ function unlessForbidden(error: NodeJS.ErrnoException): false {
   throw error
 }
 
-const realPlace = async (place: string): Promise<string> =>
-  (await explained(place, realpath(raw(place), { encoding: 'buffer' }))).toString('latin1')
+const realLocation = async (location: string): Promise<string> =>
+  (await explained(location, realpath(raw(location), { encoding: 'buffer' }))).toString('latin1')
 
 const secondsOf = ({ seconds, nseconds }: Nfstime3): number => utimesSeconds(seconds, nseconds)
 
-const statsAt = (place: string, look = stat): Promise<BigIntStats | null> =>
-  explained(place, look(raw(place), BIG)).catch(error => {
+const statsAt = (location: string, statFile = stat): Promise<BigIntStats | null> =>
+  explained(location, statFile(raw(location), BIG)).catch(error => {
     if (error.code === 'ERR_NOT_FOUND') return null
     throw error
   })
-const raw = (place: string): Buffer => Buffer.from(place, 'latin1')
-const below = (place: string, name: string): string =>
-  place.endsWith('/') ? place + name : `${place}/${name}`
-const nameOf = (place: string): string => place.replace(/\/+$/, '').replace(/^.*\//s, '')
+const raw = (location: string): Buffer => Buffer.from(location, 'latin1')
+const below = (location: string, name: string): string =>
+  location.endsWith('/') ? location + name : `${location}/${name}`
+const nameOf = (location: string): string => location.replace(/\/+$/, '').replace(/^.*\//s, '')
 
-function itemOf(place: string, name: string, stats: BigIntStats): Item<string> {
+function itemOf(location: string, name: string, stats: BigIntStats): Item<string> {
   const { size, mode, dev, ino, blocks } = stats
   return {
     name,
@@ -277,8 +278,8 @@ function itemOf(place: string, name: string, stats: BigIntStats): Item<string> {
     gid: Number(stats.gid),
     times: { atime: nfsTimeOf(stats.atimeNs), mtime: nfsTimeOf(stats.mtimeNs) },
     id: `here ${dev} ${ino}`,
-    place,
-    path: fromWireName(place),
+    location,
+    path: fromWireName(location),
   }
 }
 
@@ -290,9 +291,9 @@ function typeOf(stats: BigIntStats): FileType {
   return stats.isFIFO() ? 'pipe' : 'device'
 }
 
-const explained = <T>(place: string, work: Promise<T>): Promise<T> =>
+const explained = <T>(location: string, work: Promise<T>): Promise<T> =>
   work.catch(error => {
-    throw failure(place, error)
+    throw failure(location, error)
   })
 
 const CODES: Readonly<Record<string, readonly [code: StackError['code'], text: string, hint?: string]>> = {
@@ -313,10 +314,10 @@ const CODES: Readonly<Record<string, readonly [code: StackError['code'], text: s
 }
 
 /** Translates an error of this host's file system; other errors pass unchanged. */
-function failure(place: string, error: unknown): unknown {
+function failure(location: string, error: unknown): unknown {
   const { code = '', message } = error as NodeJS.ErrnoException
   if (error instanceof StackError || !/^E[A-Z0-9]+$/.test(code)) return error
   const [known, text, hint] = CODES[code] ?? ['ERR_HOST', message]
   const advice = hint === undefined ? {} : { hint }
-  return new StackError(known, `${fromWireName(place)}: ${text}`, { cause: error, ...advice })
+  return new StackError(known, `${fromWireName(location)}: ${text}`, { cause: error, ...advice })
 }

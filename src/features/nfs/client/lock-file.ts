@@ -59,14 +59,14 @@ export async function lockFile(
   const address = from === '' ? '' : addressIn(from)
   if (address === '' && machine === '')
     throw new StackError('ERR_BAD_ARGUMENT', 'a lock needs the address or the machine of its holder')
-  const place = path
+  const location = path
     .split('/')
     .filter(name => name !== '')
     .join('/')
-  const lease = await new Leases(store, time).acquire(`files/${place}`, rest)
+  const lease = await new Leases(store, time).acquire(`files/${location}`, rest)
   const granted = async (): Promise<void> => {
     const xdr = new XdrBytes()
-    const key = LOCKS + place
+    const key = LOCKS + location
     const value = xdr.encode(storedLockXdr, { format: 1, lock: { address, machine, isGranted: false } })
     const since = await lease.store.put(key, value, { lease: lease.holder.lease })
     const end = after(time.clock.now(), milliseconds(GRANT_MS))
@@ -78,11 +78,11 @@ export async function lockFile(
       )
       if (isGranted) break
       if (time.clock.now() >= end)
-        throw new StackError('ERR_TIMED_OUT', `no file server has locked ${place}`, {
+        throw new StackError('ERR_TIMED_OUT', `no file server has locked ${location}`, {
           hint: 'look whether it exports that, uses this store, and runs',
         })
     }
-    const callers = onStranger === undefined ? null : await store.get(LOCK_CALLERS + place)
+    const callers = onStranger === undefined ? null : await store.get(LOCK_CALLERS + location)
     if (callers !== null) onStranger?.(xdr.decode(storedCallersXdr, callers.value).callers)
   }
   try {

@@ -10,7 +10,7 @@ import { connect, createServer, type Server } from 'node:net'
 const nameOf = (id: string): string => `${id}.owner`
 
 /** Returns a short socket path through /proc, since the kernel limits socket paths to 107 bytes. */
-const placeOf = (folder: FileHandle, id: string): string => `/proc/self/fd/${folder.fd}/${nameOf(id)}`
+const pathOf = (folder: FileHandle, id: string): string => `/proc/self/fd/${folder.fd}/${nameOf(id)}`
 
 export class OwnerMark {
   /** This owner's ID: the prefix of its file names. */
@@ -30,7 +30,7 @@ export class OwnerMark {
     const server = createServer(socket => socket.destroy())
     try {
       await new Promise<void>((resolve, reject) => {
-        server.once('error', reject).listen(placeOf(folder, id), resolve)
+        server.once('error', reject).listen(pathOf(folder, id), resolve)
       })
     } catch (error) {
       await folder.close()
@@ -43,7 +43,7 @@ export class OwnerMark {
   /** @returns whether the process that set mark `id` is still running; if not, the mark is removed */
   async runs(id: string): Promise<boolean> {
     if (id === this.id) return true
-    const path = placeOf(this.folder, id)
+    const path = pathOf(this.folder, id)
     const isAnswered = await new Promise<boolean>(resolve => {
       const socket = connect(path, () => resolve(true))
       socket.on('error', error => resolve(!isRefused(error)))

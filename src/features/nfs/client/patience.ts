@@ -43,7 +43,7 @@ export class PatientCaller implements RpcCaller {
   private readonly runtime: Runtime
   private readonly options: PatienceOptions
   private readonly callOptions: RpcCallOptions
-  private readonly timer = new Timer(() => this.look())
+  private readonly timer = new Timer(() => this.check())
   private outstanding = 0
   private repliedAt = 0
   private reason: WaitReason | null = null
@@ -87,7 +87,7 @@ export class PatientCaller implements RpcCaller {
     if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(SILENCE_MS / 2)))
   }
 
-  private look(): void {
+  private check(): void {
     if (this.outstanding === 0) return
     const silentUs = this.runtime.clock.now() - this.repliedAt
     if (silentUs >= SILENCE_MS * 1_000) this.report('away', true)

@@ -11,16 +11,16 @@ export interface FilesPlace {
   readonly path: string
 }
 
-const PLACE = /^nfs:\/\/(\[[^\]/]+\]|[^/:]+)(?::([0-9]{1,5}))?(\/[^\0]*)?$/s
+const NFS_URL = /^nfs:\/\/(\[[^\]/]+\]|[^/:]+)(?::([0-9]{1,5}))?(\/[^\0]*)?$/s
 
-export const isFilesPlace = (text: string): boolean => text.startsWith('nfs://')
+export const isNfsUrl = (text: string): boolean => text.startsWith('nfs://')
 
 /**
  * Parses a URL of the form `nfs://HOST[:PORT]/EXPORT/PATH`.
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function readPlace(text: string): FilesPlace {
-  const found = PLACE.exec(text)
+  const found = NFS_URL.exec(text)
   const port = found?.[2] === undefined ? null : Number(found[2])
   if (found === null || (port !== null && !isPort(port)))
     throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is not an NFS URL`, {

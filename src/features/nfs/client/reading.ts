@@ -7,7 +7,7 @@ import type { Volume } from './volume.ts'
 /** Maximum READs in flight per reader. */
 const AHEAD = 4
 
-interface Piece {
+interface Chunk {
   readonly data: XdrOpaque
   readonly eof: boolean
   readonly fileAttributes: PostOpAttr
@@ -29,25 +29,25 @@ export async function* readViews(
   start = 0,
   end = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<XdrOpaque> {
-  const ahead: { readonly at: number; readonly count: number; readonly piece: Promise<Piece> }[] = []
-  const ask = (at: number, count: number): Promise<Piece> => {
-    const piece = volume
+  const ahead: { readonly at: number; readonly count: number; readonly chunk: Promise<Chunk> }[] = []
+  const ask = (at: number, count: number): Promise<Chunk> => {
+    const chunk = volume
       .ask(path, () => volume.nfs.read({ file, offset: at, count }))
       .then(({ resok }) => resok)
     // A consumer that stops early never awaits this piece.
-    piece.catch(() => {})
-    return piece
+    chunk.catch(() => {})
+    return chunk
   }
   let next = start
   try {
     while (next < end || ahead.length > 0) {
       while (next < end && (ahead.length === 0 || (ahead.length < AHEAD && next < size))) {
         const count = Math.min(volume.readBytes, end - next)
-        ahead.push({ at: next, count, piece: ask(next, count) })
+        ahead.push({ at: next, count, chunk: ask(next, count) })
         next += count
       }
-      const { at, count, piece } = ahead[0]!
-      const { data, eof, fileAttributes: now } = await piece
+      const { at, count, chunk } = ahead[0]!
+      const { data, eof, fileAttributes: now } = await chunk
       ahead.shift()
       const { length } = data
       if (length > 0) yield data
@@ -61,11 +61,11 @@ export async function* readViews(
         return
       }
       if (length < count)
-        ahead.unshift({ at: at + length, count: count - length, piece: ask(at + length, count - length) })
+        ahead.unshift({ at: at + length, count: count - length, chunk: ask(at + length, count - length) })
     }
   } finally {
-    for (const { piece } of ahead)
-      piece.then(
+    for (const { chunk } of ahead)
+      chunk.then(
         ({ data }) => data.free(),
         () => {},
       )

@@ -47,7 +47,7 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
 
   /** A link is followed anywhere within its export. */
   async slot(parent: Item<RemoteLocation>, name: string): Promise<CopySlot<RemoteLocation>> {
-    const { volume, handle } = parent.place
+    const { volume, handle } = parent.location
     const path = below(parent.path, name)
     const found = await volume.lookup(handle, name, path).catch(error => {
       if (isStatus(error, 'NFS3ERR_NOENT')) return null
@@ -63,34 +63,34 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
     return { parent: itemOf(volume, '', parent.path, above), name: real.name, old }
   }
 
-  async list({ place, path }: Item<RemoteLocation>): Promise<readonly Item<RemoteLocation>[]> {
-    const { volume, handle } = place
+  async list({ location, path }: Item<RemoteLocation>): Promise<readonly Item<RemoteLocation>[]> {
+    const { volume, handle } = location
     const listed = await volume.list(handle, path)
     return listed.map(one => itemOf(volume, one.name, below(path, one.name), one))
   }
 
-  readlink({ place, path }: Item<RemoteLocation>): Promise<string> {
-    return place.volume.readlink(place.handle, path)
+  readlink({ location, path }: Item<RemoteLocation>): Promise<string> {
+    return location.volume.readlink(location.handle, path)
   }
 
   async *bytes(file: Item<RemoteLocation>, keeps: boolean): AsyncGenerator<FileChunk> {
-    const { place, path } = file
-    const look = (): Promise<SourceState | null> =>
-      place.volume.attributes(place.handle, path).then(
+    const { location, path } = file
+    const stat = (): Promise<SourceState | null> =>
+      location.volume.attributes(location.handle, path).then(
         now => ({ size: now.size, times: now }),
         error => {
           if (isStatus(error, 'NFS3ERR_STALE')) return null
           throw error
         },
       )
-    yield* steadyBytes(path, file, () => this.read(file, keeps), look)
+    yield* steadyBytes(path, file, () => this.read(file, keeps), stat)
   }
 
   private async *read(
-    { place, path, size }: Item<RemoteLocation>,
+    { location, path, size }: Item<RemoteLocation>,
     keeps: boolean,
   ): AsyncGenerator<Uint8Array> {
-    for await (const view of readViews(place.volume, place.handle, path, size))
+    for await (const view of readViews(location.volume, location.handle, path, size))
       try {
         if (keeps) yield view.toBytes()
         else yield* view.chunks()
@@ -100,11 +100,11 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
   }
 
   async directory(
-    { place, path }: Item<RemoteLocation>,
+    { location, path }: Item<RemoteLocation>,
     name: string,
     mode: number,
   ): Promise<Item<RemoteLocation>> {
-    const { volume, handle } = place
+    const { volume, handle } = location
     const own = below(path, name)
     const made = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
       if (endsWith(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
@@ -122,15 +122,15 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
     { mode, setsMode, hasHoles }: FileLike,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
-    const { volume, handle: dir } = parent.place
-    const attributes = old && { ...old.place.attributes, ...(setsMode && { mode }) }
+    const { volume, handle: dir } = parent.location
+    const attributes = old && { ...old.location.attributes, ...(setsMode && { mode }) }
     const path = old?.path ?? below(parent.path, name)
-    const slot = { volume, dir, name, path, attributes, ...(old && { handle: old.place.handle }) }
+    const slot = { volume, dir, name, path, attributes, ...(old && { handle: old.location.handle }) }
     await replaceFile(slot, source, mode, this.runtime, { hasHoles })
   }
 
-  async link({ place, path }: Item<RemoteLocation>, name: string, target: string): Promise<void> {
-    const { volume, handle } = place
+  async link({ location, path }: Item<RemoteLocation>, name: string, target: string): Promise<void> {
+    const { volume, handle } = location
     const own = below(path, name)
     await replaceByDraft({ volume, dir: handle, name, path: own }, this.runtime, async draft => {
       await volume.symlink(handle, draft, target, own)
@@ -139,13 +139,13 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
   }
 
   async preserve(
-    { place, path }: Item<RemoteLocation>,
+    { location, path }: Item<RemoteLocation>,
     name: string | null,
     { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
   ): Promise<void> {
-    const { volume } = place
+    const { volume } = location
     const own = name === null ? path : below(path, name)
-    const { handle, attributes } = name === null ? place : await volume.lookup(place.handle, name, own)
+    const { handle, attributes } = name === null ? location : await volume.lookup(location.handle, name, own)
     // A directory keeps the set-group-ID bit that it has inherited.
     const inherited = type === 'directory' ? attributes.mode & 0o2000 : 0
     await volume.setTimes(handle, times, type === 'link' ? null : mode | inherited, own)
@@ -167,7 +167,7 @@ function itemOf(volume: Volume, name: string, path: string, found: FoundFile): I
     gid,
     times: attributes,
     id,
-    place: { volume, handle, attributes },
+    location: { volume, handle, attributes },
     path,
   }
 }

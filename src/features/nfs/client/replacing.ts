@@ -43,15 +43,15 @@ export async function replaceFile(
   source: FileSource | AsyncIterable<FileChunk>,
   mode: number,
   runtime: Runtime,
-  { isTold = false, hasHoles = false }: ReplaceOptions = {},
+  { isTold: isReported = false, hasHoles = false }: ReplaceOptions = {},
 ): Promise<Fattr3 | null> {
   const { volume, dir, path, attributes: old } = slot
   if (old?.type === Ftype3.NF3DIR) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
   if (old !== null && old.type !== Ftype3.NF3REG) throw noFile(path, statOf(old).type)
-  const told = old === null ? null : await aclAt(slot)
+  const reportedAcl = old === null ? null : await aclAt(slot)
   // Without rights for the group and others, no ACL gives anybody access.
-  if (told === 'hidden' && (old!.mode & 0o077) !== 0) throw hiddenAcl(path)
-  const acl = told === 'hidden' ? null : told
+  if (reportedAcl === 'hidden' && (old!.mode & 0o077) !== 0) throw hiddenAcl(path)
+  const acl = reportedAcl === 'hidden' ? null : reportedAcl
   // No other user may open the draft before it has its owner and mode.
   const create = (draft: string): Promise<FoundFile> =>
     volume.create(dir, draft, old === null ? mode : 0o600, path, true)
@@ -59,20 +59,20 @@ export async function replaceFile(
   await replaceByDraft(slot, runtime, create, async ({ handle, attributes: made }) => {
     const chown = (uid: number | null, gid: number): Promise<boolean> =>
       volume.setOwner(handle, uid, gid, path).then(() => true, unlessForbidden)
-    const kept = old === null ? null : await inheritOwner(old, acl ?? [], made, chown)
+    const inherited = old === null ? null : await inheritOwner(old, acl ?? [], made, chown)
     await fill(volume, handle, path, source, hasHoles)
     // A plain list is set only to replace one that the draft got from its directory: some servers cannot set any.
-    if (kept !== null && acl !== null && (isExtended(acl) || isListed(await volume.acl(handle, path))))
-      await volume.setAcl(handle, kept.acl, path)
-    if (kept !== null) await volume.setMode(handle, kept.mode, path)
-    if (isTold) written = await volume.attributes(handle, path)
+    if (inherited !== null && acl !== null && (isExtended(acl) || isListed(await volume.acl(handle, path))))
+      await volume.setAcl(handle, inherited.acl, path)
+    if (inherited !== null) await volume.setMode(handle, inherited.mode, path)
+    if (isReported) written = await volume.attributes(handle, path)
   })
   return written
 }
 
-type ToldAcl = Awaited<ReturnType<Volume['acl']>>
+type ReportedAcl = Awaited<ReturnType<Volume['acl']>>
 
-const isListed = (acl: ToldAcl): boolean => acl !== null && acl !== 'hidden' && isExtended(acl)
+const isListed = (acl: ReportedAcl): boolean => acl !== null && acl !== 'hidden' && isExtended(acl)
 
 const hiddenAcl = (path: string): StackError =>
   new StackError(
@@ -83,8 +83,8 @@ const hiddenAcl = (path: string): StackError =>
     },
   )
 
-async function aclAt({ volume, dir, name, path, handle }: FileSlot): Promise<ToldAcl> {
-  const current = async (): Promise<ToldAcl> =>
+async function aclAt({ volume, dir, name, path, handle }: FileSlot): Promise<ReportedAcl> {
+  const current = async (): Promise<ReportedAcl> =>
     volume.acl((await volume.lookup(dir, name, path)).handle, path)
   // Another client may replace or remove the file at any time.
   for (let times = 1; ; times++)

@@ -30,7 +30,7 @@ const RECORD_BYTES_MAX = 4 * 1024 * 1024
 const SECURE_PORT_MIN = 600
 const SECURE_PORT_MAX = 1_023
 const SECURE_PORTS_TRIED = 64
-const PATIENCE_MS = 120_000
+const TIMEOUT_MS = 120_000
 const NOBODY = 65_534
 
 /** Options of `Files.connect`. */
@@ -113,7 +113,7 @@ export class ServerLink {
   caller(): Promise<PatientCaller> {
     this.nfs ??= this.connect(NFS, this.port).then(
       client => {
-        const { patienceMs = PATIENCE_MS, signal, onWaiting } = this.options
+        const { patienceMs = TIMEOUT_MS, signal, onWaiting } = this.options
         const { name } = this
         return new PatientCaller(client, this.host.runtime, { name, patienceMs, signal, onWaiting })
       },

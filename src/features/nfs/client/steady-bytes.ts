@@ -8,21 +8,21 @@ export type SourceState = Pick<Item<unknown>, 'size' | 'times'>
 /**
  * If the file was written meanwhile, it is read a second time and compared. So appending to a log is no failure.
  * @param read - reads the same file from its start, even if another file has got its name
- * @param look - returns the file's state now; null if it was deleted
+ * @param stat - returns the file's state now; null if it was deleted
  * @throws StackError `ERR_CONFLICT`
  */
 export async function* steadyBytes(
   path: string,
   before: SourceState,
   read: () => AsyncIterable<FileChunk>,
-  look: () => Promise<SourceState | null>,
+  stat: () => Promise<SourceState | null>,
 ): AsyncGenerator<FileChunk> {
   const copied = new Checksum()
   for await (const chunk of read()) {
     copied.add(chunk)
     yield chunk
   }
-  const now = await look()
+  const now = await stat()
   if (now === null || isSame(before, now)) return
   if (now.size >= before.size && (await beginsWith(read(), copied))) return
   throw new StackError('ERR_CONFLICT', `${path} was changed while it was copied`, {

@@ -29,7 +29,7 @@ export interface Item<P> {
   /** Identifies a directory, regardless of the path by which it was reached. */
   readonly id: string
   /** The handle by which its tree finds it. */
-  readonly place: P
+  readonly location: P
   /** Path for messages. */
   readonly path: string
 }

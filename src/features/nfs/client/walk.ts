@@ -20,7 +20,7 @@ export interface FileLocation extends FoundFile {
   readonly name: string
   readonly path: string
   /** Handles of the directories from the export's root down, then of the file; null if symbolic links were followed. */
-  readonly way: readonly NfsFh3[] | null
+  readonly trail: readonly NfsFh3[] | null
 }
 
 /** The directory and name of a file, which need not exist yet. */
@@ -51,29 +51,29 @@ export async function walk(
     dir: null,
     name: '',
     path,
-    way: null,
+    trail: null,
     handle: volume.root,
     attributes: await volume.attributes(volume.root, path),
   }
-  const way = [root]
+  const trail = [root]
   const left = [...names]
   let links = 0
   for (let name = left.shift(); name !== undefined; name = left.shift()) {
     if (name === '..') {
-      if (way.length === 1) throw outside(path, 'it')
-      way.pop()
+      if (trail.length === 1) throw outside(path, 'it')
+      trail.pop()
       continue
     }
-    const dir = way.at(-1)!.handle
+    const dir = trail.at(-1)!.handle
     const found = await lookUp(volume, dir, name, path)
     if (found.attributes.type === Ftype3.NF3LNK && (follows || left.length > 0)) {
       const target = await volume.readlink(found.handle, path)
       if (target.startsWith('/')) throw outside(path, `the symbolic link to ${target}`)
       if (++links > LINKS_MAX) throw tooManyLinks(path)
       left.unshift(...pathNames(target))
-    } else way.push({ volume, dir, path, way: null, ...found })
+    } else trail.push({ volume, dir, path, trail: null, ...found })
   }
-  return { ...way.at(-1)!, way: links === 0 ? way.map(({ handle }) => handle) : null }
+  return { ...trail.at(-1)!, trail: links === 0 ? trail.map(({ handle }) => handle) : null }
 }
 
 /** Looks up a name. One that is not valid UTF-8 can be given in the lossy form that `list` reports. */

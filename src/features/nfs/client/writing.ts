@@ -16,7 +16,7 @@ const UNCOMMITTED_BYTES = 32 * 1024 * 1024
 /** Maximum COMMIT attempts, in case the server restarts before each one. */
 const COMMITS_MAX = 16
 
-interface Piece {
+interface Chunk {
   readonly offset: number
   readonly bytes: Uint8Array
   /** The verifier from the server's reply. */
@@ -49,7 +49,7 @@ export class FileWriter {
   private readonly file: NfsFh3
   private readonly path: string
   private readonly sending = new Set<Promise<void>>()
-  private written: Piece[] = []
+  private written: Chunk[] = []
   private bytes = 0
   private failure: unknown = null
 
@@ -78,9 +78,9 @@ export class FileWriter {
     if (this.failure !== null) throw this.failure
   }
 
-  private send(piece: Piece): void {
-    this.bytes += piece.bytes.length
-    const sent = this.put(piece).catch(error => {
+  private send(chunk: Chunk): void {
+    this.bytes += chunk.bytes.length
+    const sent = this.put(chunk).catch(error => {
       this.failure ??= error
       this.mayHaveWritten ||= !(error instanceof FilesError) || isStatus(error, 'NFS3ERR_IO')
     })
@@ -88,7 +88,7 @@ export class FileWriter {
     void sent.then(() => this.sending.delete(sent))
   }
 
-  private async put({ offset, bytes }: Piece): Promise<void> {
+  private async put({ offset, bytes }: Chunk): Promise<void> {
     const { volume, file, path } = this
     for (let at = 0; at < bytes.length;) {
       const rest = bytes.subarray(at)
@@ -125,10 +125,10 @@ export class FileWriter {
       if (written.length === 0) return
       const { resok } = await volume.ask(path, () => volume.nfs.commit({ file, offset: 0, count: 0 }))
       const verifier = verifierKey(resok.verf)
-      for (const piece of written) {
-        if (piece.verifier === verifier) continue
+      for (const chunk of written) {
+        if (chunk.verifier === verifier) continue
         await this.room()
-        this.send(piece)
+        this.send(chunk)
       }
     }
     throw new StackError(

@@ -41,8 +41,8 @@ describe('who may call', () => {
     const dir = await site.root(await site.client())
     await site.stop()
     await site.start({ exports: { data: { directory: site.directory, squash: 'none' } } })
-    const said: string[] = []
-    vi.spyOn(site.node.runtime, 'event').mockImplementation((_level, _name, text) => void said.push(text))
+    const messages: string[] = []
+    vi.spyOn(site.node.runtime, 'event').mockImplementation((_level, _name, text) => void messages.push(text))
     const { mount, nfs, rpc } = await site.client(0, 0, [], transport)
     expect((await mount.mnt('/data')).fhsStatus).toBe(Nfsstat3.NFS3ERR_ACCES)
     expect((await nfs.getattr({ object: dir })).status).toBe(Nfsstat3.NFS3ERR_ACCES)
@@ -50,7 +50,7 @@ describe('who may call', () => {
     const none = new Uint8Array(0)
     const lock = { callerName: 'a', handle: dir.data, owner: none, process: 1, offset: 0n, length: 0n }
     expect((await new NlmV4Client(rpc).unlock({ cookie: none, lock })).status).toBe(LockStatus.FAILED)
-    expect(said).toEqual([expect.stringContaining('add "insecure: true" to services.nfs.exports.data')])
+    expect(messages).toEqual([expect.stringContaining('add "insecure: true" to services.nfs.exports.data')])
   })
 
   it('our client takes a privileged port, and is told what is missing without one', async () => {

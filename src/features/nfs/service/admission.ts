@@ -32,7 +32,7 @@ export class ExportAdmission {
   onPeer: (peer: string) => void = () => {}
   private readonly runtime: Runtime
   private readonly peers = new BoundedMap<string, Peer>(PEERS_MAX)
-  private readonly told = new BoundedMap<string, true>(PEERS_MAX)
+  private readonly reported = new BoundedMap<string, true>(PEERS_MAX)
   private quietUntil = Number.NEGATIVE_INFINITY
 
   constructor(runtime: Runtime) {
@@ -90,8 +90,8 @@ export class ExportAdmission {
         ? `"hosts: [${address}]"`
         : '"insecure: true"'
     const key = `${name} ${address} ${line}`
-    if (this.told.has(key)) return
-    this.told.set(key, true)
+    if (this.reported.has(key)) return
+    this.reported.set(key, true)
     this.quietUntil = now + QUIET_US
     const remedy = `add ${line} to services.nfs.exports.${name}`
     if (standing === 'nobody')

@@ -78,7 +78,7 @@ function draw(prng: Prng): PathCall {
   const isLink =
     call === 'symlink' || (/link|rename|chown|times/.test(call) && pick([true, false, false, false]))
   const names = isLink ? ['s'] : /dir|list/.test(call) ? ['d', 'd', 'e', 'e', 'a'] : ['a', 'a', 'b', 'c', 'd']
-  const place = (): string => `${pick(TOPS)}${pick(['', '', '', '/d'])}/${pick(names)}`
+  const location = (): string => `${pick(TOPS)}${pick(['', '', '', '/d'])}/${pick(names)}`
   const numbers: Record<string, [number, number]> = {
     chown: pick([
       [-1, TEAM],
@@ -92,7 +92,7 @@ function draw(prng: Prng): PathCall {
     truncate: [pick([0, 2, 20]), 0],
   }
   const [a, b] = numbers[call] ?? [pick(MODES), 0]
-  return { call, uid, gids: GROUPS.get(uid)!, path: place(), other: place(), a, b }
+  return { call, uid, gids: GROUPS.get(uid)!, path: location(), other: location(), a, b }
 }
 
 it.runIf(process.getuid?.() === 0)(

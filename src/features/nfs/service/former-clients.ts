@@ -20,7 +20,7 @@ import { CLIENTS, storedClientsXdr } from './clients-types.ts'
 import { RECORD_BYTES_MAX } from './procedures/looking.ts'
 
 /** Timeout for a client's response, in ms; enough for a slow link. */
-const PATIENCE_MS = 3_000
+const TIMEOUT_MS = 3_000
 
 export class FormerClients {
   private readonly host: SocketHost
@@ -96,13 +96,13 @@ export class FormerClients {
     const { clock, timers } = runtime
     const [address = '', port = ''] = splitHostPort(client, 'needsPort')
     try {
-      const place = { address, port: Number(port), ...from, reuseAddress: true }
+      const endpoint = { address, port: Number(port), ...from, reuseAddress: true }
       const limits = { maxRecordBytes: RECORD_BYTES_MAX }
       const settings = { firstReceiveBytes: RECORD_BYTES_MAX, noDelay: true }
       // This side stays the server, so under `trust` it must not ask for TLS.
-      const channel = StreamChannel.over(TcpConnection.connect(runtime, { ...place, settings }), limits)
+      const channel = StreamChannel.over(TcpConnection.connect(runtime, { ...endpoint, settings }), limits)
       const timer = new Timer(() => channel.abort())
-      timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
+      timers.arm(timer, after(clock.now(), milliseconds(TIMEOUT_MS)))
       channel.onClosed = () => {
         timers.cancel(timer)
         channel.close()

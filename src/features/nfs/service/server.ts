@@ -57,7 +57,7 @@ const admitAll = (): Guard => ({ changing: new Set(), admit: () => {}, admitChan
 export class NfsServer {
   readonly rpc: RpcServer
   readonly exports: readonly Exported[]
-  places: readonly RpcListening[] = []
+  listening: readonly RpcListening[] = []
   /** Snapshots by export name, for the exports that have them. */
   readonly snapshots = new Map<string, Snapshots>()
   /** The lock manager. Call its `recover` once this server is registered with rpcbind. */
@@ -126,11 +126,11 @@ export class NfsServer {
       const server = new NfsServer(forOtherSystems(host), exports, guard, hosts, options)
       try {
         const { port = NFS_PORT, address } = options
-        const place = address === undefined ? { port } : { port, address }
+        const endpoint = address === undefined ? { port } : { port, address }
         // The window lets a client send the largest write in one go.
         const settings = { firstReceiveBytes: RECORD_BYTES_MAX }
-        server.places = await server.rpc.listen({ ...place, settings })
-        await server.clients.notify(server.rpc, server.places[0]!.port, options.virtualAddress)
+        server.listening = await server.rpc.listen({ ...endpoint, settings })
+        await server.clients.notify(server.rpc, server.listening[0]!.port, options.virtualAddress)
         await server.beginSnapshots(options.exports, guard)
         reportLimits(host.runtime, exports)
         return server

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
 import { RpcClient, sysAuth } from '../../../distributed/rpc/index.ts'
 import { XdrOpaque } from '../../../distributed/rpc/xdr/index.ts'
-import { connectStore, wayToStore } from '../../../distributed/store/client/remote.ts'
+import { connectStore, connectToStore } from '../../../distributed/store/client/remote.ts'
 import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { Wires } from '../../../node/links/wires.ts'
 import type { Instant } from '../../../stack/base/time.ts'
@@ -46,8 +46,8 @@ async function begin(): Promise<void> {
 
 async function clientOf(side: number, machineName = 'here', from = keeper) {
   const credentials = sysAuth({ stamp: 1, machineName, uid: 0, gid: 0, gids: [] })
-  const place = { address: `10.0.${side}.2`, port: 2_049, transport: 'tcp' } as const
-  const rpc = await RpcClient.connect(from, { ...place, credentials })
+  const endpoint = { address: `10.0.${side}.2`, port: 2_049, transport: 'tcp' } as const
+  const rpc = await RpcClient.connect(from, { ...endpoint, credentials })
   clients.push(rpc)
   return { nfs: new NfsV3Client(rpc), mount: new MountV3Client(rpc) }
 }
@@ -88,7 +88,7 @@ describe('nfs/shared-server', () => {
 
   it('who loses its turn says so, and another one serves', async () => {
     const first = await serving()
-    const { client, ask } = await wayToStore(keeper, { address: '127.0.0.1' })
+    const { client, ask } = await connectToStore(keeper, { address: '127.0.0.1' })
     const { values: inLine } = await client.list('lease/nfs%2Ffiles/')
     const holder = inLine.reduce((a, b) => (a.createRevision < b.createRevision ? a : b))
     await ask(api => api.revoke(holder.lease))

@@ -41,7 +41,7 @@ export interface Guard {
 }
 
 const NAME_BYTES_MAX = 255
-const LOOK_MS = 1
+const POLL_MS = 1
 
 /** The file that a call refers to, and the caller. The file stays open until {@link release}. */
 export class CallTarget {
@@ -294,7 +294,7 @@ export class NfsSite {
 
   /** Waits for abandoned calls to finish: they hold blocks and open files. */
   async idle(): Promise<void> {
-    do await delay(this.runtime, LOOK_MS)
+    do await delay(this.runtime, POLL_MS)
     while (this.answering > 0)
   }
 }

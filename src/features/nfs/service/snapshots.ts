@@ -119,32 +119,32 @@ export class Snapshots {
   }
 
   private async make(): Promise<string> {
-    const { exported, place, check } = this
+    const { exported, place: path, check } = this
     check()
-    await mkdir(place, { recursive: true, mode: 0o755 })
+    await mkdir(path, { recursive: true, mode: 0o755 })
     // A client may have created this name before snapshots were enabled for the export.
-    if (!(await lstat(place)).isDirectory()) throw new Error(`${place} is a symbolic link: remove it`)
+    if (!(await lstat(path)).isDirectory()) throw new Error(`${path} is a symbolic link: remove it`)
     // Remove leftover drafts. None can belong to a later server: `remove` first checks that none has taken over.
-    for (const name of await readdir(place)) if (name.startsWith(DRAFT)) await this.remove(name)
+    for (const name of await readdir(path)) if (name.startsWith(DRAFT)) await this.remove(name)
     const names = await this.names()
     const name = nameOf(this.runtime.wallMs())
     // A snapshot for this second already exists.
     if (names.includes(name)) return name
     const last = names.findLast(each => each < name)
-    const earlier = last === undefined ? null : { path: join(place, last), beganMs: timeOf(last) }
-    const draft = join(place, `${DRAFT}${this.mark}-${name}`)
+    const earlier = last === undefined ? null : { path: join(path, last), beganMs: timeOf(last) }
+    const draft = join(path, `${DRAFT}${this.mark}-${name}`)
     const without = (each: string): boolean => each === SNAPSHOTS || each.startsWith(KEY_FILE)
     try {
       await copyTree(exported.directory, draft, { earlier, without, check })
       check()
       // Once the name is visible, the snapshot is complete, even after a crash.
-      await rename(draft, join(place, name))
+      await rename(draft, join(path, name))
     } catch (error) {
       // Remove the draft at once to free a full disk, unless the node is shutting down.
       if (this.mayGoOn()) await rm(draft, { recursive: true, force: true })
       throw error
     }
-    await syncPath(place)
+    await syncPath(path)
     await this.removeOldest([...names, name], name)
     return name
   }
@@ -167,10 +167,10 @@ export class Snapshots {
    * half-removed snapshot for a complete one.
    */
   private async remove(name: string): Promise<void> {
-    const { place } = this
-    const away = join(place, `${DRAFT}${randomBytes(6).toString('hex')}`)
+    const { place: path } = this
+    const away = join(path, `${DRAFT}${randomBytes(6).toString('hex')}`)
     this.check()
-    await rename(join(place, name), away)
+    await rename(join(path, name), away)
     await rm(away, { recursive: true, force: true })
   }
 }

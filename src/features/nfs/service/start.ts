@@ -111,12 +111,12 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
 async function register(
   { kernel }: NfsConfig,
   { host, find }: ServiceContext,
-  { rpc, places, locks }: NfsServer,
+  { rpc, listening, locks }: NfsServer,
 ): Promise<Close> {
   const port = find(rpcbind)?.options.port
   if (port === undefined || kernel === true) return async () => {}
   const target = new RpcbindClient(host, { address: '127.0.0.1', port })
-  const entries = await RpcRegistration.start(host.runtime, target, rpc, places).catch(async error => {
+  const entries = await RpcRegistration.start(host.runtime, target, rpc, listening).catch(async error => {
     await target.close()
     throw error
   })

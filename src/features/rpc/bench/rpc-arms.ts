@@ -89,7 +89,7 @@ export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))
 export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false): Arm {
   const name = isTogether ? 'together' : 'libtirpc'
   const { left, right } = ensurePair(site, `rpc${name}`)
-  const place = atEnd(right, isTogether ? 'near' : 'far')
+  const peerSite = atEnd(right, isTogether ? 'near' : 'far')
   const call = (mode: string, connections: number, times: LoadTimes) =>
     runPeer(left, 'rpc-load', [mode, RIGHT_KERNEL, String(PORT_RPC), `--connections=${connections}`], times)
   const run = async (times: LoadTimes): Promise<Figures> => {
@@ -104,7 +104,7 @@ export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false):
   return {
     name,
     title: isTogether ? 'libtirpc in C, both ends on one processor' : 'libtirpc in C',
-    parts: [new PeerProcess(place, 'rpc-load', ['serve', RIGHT_KERNEL, String(PORT_RPC), HOUR])],
+    parts: [new PeerProcess(peerSite, 'rpc-load', ['serve', RIGHT_KERNEL, String(PORT_RPC), HOUR])],
     run,
   }
 }

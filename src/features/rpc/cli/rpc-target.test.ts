@@ -43,34 +43,34 @@ function calls(request: RpcCallsRequest) {
   }, out)
   const told: RpcCallLine[] = []
   const made = make(request, line => void told.push(line))
-  const said = () => shown.split('\r\x1b[K').slice(1)
-  return { said, told, made, answer: () => answer(ANSWER), end: () => end() }
+  const messages = () => shown.split('\r\x1b[K').slice(1)
+  return { messages, told, made, answer: () => answer(ANSWER), end: () => end() }
 }
 
 describe('cli/rpc: what it waits for', () => {
   it('is said after a second, and gone with the answer', async () => {
-    const { said, told, made, answer, end } = calls({ ...REQUEST, port: 2_049 })
+    const { messages, told, made, answer, end } = calls({ ...REQUEST, port: 2_049 })
     const text = 'waiting for 10.0.0.1 tcp port 2049 to answer: 10 s at most (--wait)'
     vi.advanceTimersByTime(999)
-    expect(said()).toEqual([])
+    expect(messages()).toEqual([])
     vi.advanceTimersByTime(1)
-    expect(said()).toEqual([text])
+    expect(messages()).toEqual([text])
     answer()
-    expect([said(), told.length]).toEqual([[text, ''], 1])
+    expect([messages(), told.length]).toEqual([[text, ''], 1])
     // The pause between two calls is no wait.
     vi.advanceTimersByTime(5_999)
-    expect(said()).toHaveLength(2)
+    expect(messages()).toHaveLength(2)
     vi.advanceTimersByTime(1)
-    expect(said()).toHaveLength(3)
+    expect(messages()).toHaveLength(3)
     end()
     await made
     vi.advanceTimersByTime(60_000)
-    expect(said()).toHaveLength(4)
+    expect(messages()).toHaveLength(4)
   })
 
   it('names rpcbind where that is asked first', () => {
-    const { said } = calls(REQUEST)
+    const { messages } = calls(REQUEST)
     vi.advanceTimersByTime(1_000)
-    expect(said()[0]).toContain('program 100003 at 10.0.0.1, whose port its rpcbind knows, to answer')
+    expect(messages()[0]).toContain('program 100003 at 10.0.0.1, whose port its rpcbind knows, to answer')
   })
 })

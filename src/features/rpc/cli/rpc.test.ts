@@ -127,11 +127,11 @@ describe('cli/rpc ping', () => {
   it.each(['tcp', 'udp'])(
     'calls procedure 0 of the newest version, found by rpcbind, over %s',
     async transport => {
-      const said = await run(`rpc ping 10.0.0.1 rpcbind -n n1 -t ${transport} -c 3 -i 1ms`)
-      expect(said.code).toBe(0)
-      expect(said.stdout).toContain(`program 100000 (rpcbind) version 4 over ${transport}`)
-      expect(said.stdout.match(/^answer from 10\.0\.0\.1:111: call=\d time=[\d.]+ ms$/gm)).toHaveLength(3)
-      expect(said.stdout).toContain('3 calls made, 3 answered, 0% unanswered')
+      const messages = await run(`rpc ping 10.0.0.1 rpcbind -n n1 -t ${transport} -c 3 -i 1ms`)
+      expect(messages.code).toBe(0)
+      expect(messages.stdout).toContain(`program 100000 (rpcbind) version 4 over ${transport}`)
+      expect(messages.stdout.match(/^answer from 10\.0\.0\.1:111: call=\d time=[\d.]+ ms$/gm)).toHaveLength(3)
+      expect(messages.stdout).toContain('3 calls made, 3 answered, 0% unanswered')
     },
   )
 
@@ -149,8 +149,8 @@ describe('cli/rpc ping', () => {
   })
 
   it("through the kernel's stack", async () => {
-    const said = await run(`rpc ping 127.0.0.1 0x20000077 --kernel --port ${port} -c 2 -i 1ms --json`)
-    expect(document(said).result).toMatchObject({
+    const messages = await run(`rpc ping 127.0.0.1 0x20000077 --kernel --port ${port} -c 2 -i 1ms --json`)
+    expect(document(messages).result).toMatchObject({
       program: NUMBER,
       version: 3,
       summary: { address: '127.0.0.1', sent: 2, received: 2 },
@@ -199,7 +199,7 @@ describe('cli/rpc call', () => {
   })
 
   it('a call that failed is told with its outcome', async () => {
-    const said = await run([
+    const messages = await run([
       'rpc',
       'call',
       '127.0.0.1',
@@ -212,8 +212,8 @@ describe('cli/rpc call', () => {
       calcX,
       '--json',
     ])
-    expect(said.code).toBe(1)
-    expect(document(said)).toMatchObject({
+    expect(messages.code).toBe(1)
+    expect(document(messages)).toMatchObject({
       ok: false,
       result: { procedure: 'CALC_FAIL', outcome: 'answered', status: 'SYSTEM_ERR' },
       error: { code: 'ERR_HOST', message: 'CALC_FAIL: the server answered SYSTEM_ERR' },
@@ -228,15 +228,15 @@ describe('cli/rpc call', () => {
     [['CALC_PROG:2', 'ADD'], 2, 'CALC_PROG has no version 2'],
     [['NFS', 'ADD'], 2, 'it has CALC_PROG (536871031)'],
   ])('%s: exit code %i, %s', async (words, code, text) => {
-    const said = await calls(words)
-    expect([said.code, said.stderr]).toEqual([code, expect.stringContaining(text)])
+    const messages = await calls(words)
+    expect([messages.code, messages.stderr]).toEqual([code, expect.stringContaining(text)])
   })
 
   it('a file with errors is bad configuration', async () => {
     const bad = join(directory, 'bad.x')
     writeFileSync(bad, 'struct {')
-    const said = await run(['rpc', 'call', '127.0.0.1', '1', '1', '-k', '-I', bad])
-    expect([said.code, said.stderr]).toEqual([78, expect.stringContaining('bad.x:1:8')])
+    const messages = await run(['rpc', 'call', '127.0.0.1', '1', '1', '-k', '-I', bad])
+    expect([messages.code, messages.stderr]).toEqual([78, expect.stringContaining('bad.x:1:8')])
   })
 
   it('numbers of programs', () => {

@@ -23,8 +23,8 @@ const SUM = 'program CALC_PROG { version CALC_V1 { int SUM(int a, int b) = 1; } 
 describe('cli/rpcgen', () => {
   it('writes the five files, the same bytes each time, and the dissector if it is asked for', async () => {
     const [from, out] = [file('calc.x', SUM), join(directory, 'out')]
-    const said = await runLine(program, ['rpcgen', from, '-o', out])
-    expect(said).toMatchObject({ code: 0, stderr: '' })
+    const messages = await runLine(program, ['rpcgen', from, '-o', out])
+    expect(messages).toMatchObject({ code: 0, stderr: '' })
     const names = [
       'calc-client.ts',
       'calc-codecs.ts',
@@ -43,8 +43,8 @@ describe('cli/rpcgen', () => {
   it('replaces no file if one cannot be written', async () => {
     const old = file('calc-types.ts', 'old')
     mkdirSync(join(directory, 'calc-server.ts'))
-    const said = await runLine(program, ['rpcgen', file('calc.x', SUM), '-o', directory])
-    expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('calc-server.ts') })
+    const messages = await runLine(program, ['rpcgen', file('calc.x', SUM), '-o', directory])
+    expect(messages).toMatchObject({ code: 1, stderr: expect.stringContaining('calc-server.ts') })
     expect(readFileSync(old, 'utf8')).toBe('old')
   })
 
@@ -57,21 +57,21 @@ describe('cli/rpcgen', () => {
   it('checks only, without -o; includes are looked for beside the file and in -I', async () => {
     file('types.x', 'typedef int number_t;')
     const from = file('a.x', '#include "types.x"\nstruct s { number_t n; opaque o[SIZE]; };')
-    const said = await runLine(program, ['rpcgen', from, '-D', 'SIZE=4'])
-    expect(said).toMatchObject({ code: 0, stdout: `${from}: 2 types, 0 programs, no errors\n` })
+    const messages = await runLine(program, ['rpcgen', from, '-D', 'SIZE=4'])
+    expect(messages).toMatchObject({ code: 0, stdout: `${from}: 2 types, 0 programs, no errors\n` })
     expect(readdirSync(directory).sort()).toEqual(['a.x', 'types.x'])
   })
 
   it('errors go to stderr with file, line, column, caret and hint; exit code 3, and nothing is written', async () => {
     const from = file('bad.x', 'struct point { int x; };\nstruct s {\n  piont p;\n  strin q;\n};\n')
-    const said = await runLine(program, ['rpcgen', from, '-o', join(directory, 'out')])
-    expect(said.code).toBe(3)
-    expect(said.stdout).toBe('')
-    expect(said.stderr).toContain(
+    const messages = await runLine(program, ['rpcgen', from, '-o', join(directory, 'out')])
+    expect(messages.code).toBe(3)
+    expect(messages.stdout).toBe('')
+    expect(messages.stderr).toContain(
       `${from}:3:3: error: there is no type "piont"\n    piont p;\n    ^~~~~\n  hint: "point" is one`,
     )
-    expect(said.stderr).toContain(`${from}:4:3: error`)
-    expect(said.stderr).toMatch(/2 errors\n$/)
+    expect(messages.stderr).toContain(`${from}:4:3: error`)
+    expect(messages.stderr).toMatch(/2 errors\n$/)
     expect(readdirSync(directory)).toEqual(['bad.x'])
     const json = await runLine(program, ['rpcgen', from, '--json'])
     expect(JSON.parse(json.stdout)).toMatchObject({

@@ -86,8 +86,8 @@ function definition(text: string): [string, string] {
 }
 
 function plain(problem: Problem): object {
-  const { severity, message, hint, place } = problem
-  const { file, line, column } = locate(place)
+  const { severity, message, hint, span } = problem
+  const { file, line, column } = locate(span)
   return { severity, file, line, column, message, hint }
 }
 

@@ -19,8 +19,8 @@ function caller(address: string, timeoutMs: number): Requester {
       if (clientOf !== node) {
         client?.close()
         clientOf = node
-        const place = { address, port: RPCBIND_PORT, transport: 'tcp' as const }
-        client = await RpcClient.connect(node, { ...place, lazy: true, timeoutMs })
+        const endpoint = { address, port: RPCBIND_PORT, transport: 'tcp' as const }
+        client = await RpcClient.connect(node, { ...endpoint, lazy: true, timeoutMs })
       }
       return client!.call(NULL_CALL, undefined).then(
         () => 'answered',

@@ -101,10 +101,16 @@ export async function makeBackup<T extends Pick<Backup, 'stores' | 'leased'>>(
 
 /** Reads the directory of one member, without changing it. @param warn - gets the risk */
 export async function openSurvivor(directory: string, warn: (text: string) => void): Promise<BackupSource> {
-  const { stores, look, savepoints, people, term, index, inDoubt, ttlOf } = await readSurvivor(
-    DISK,
-    directory,
-  ).catch(cause => {
+  const {
+    stores,
+    look: readRange,
+    savepoints,
+    people,
+    term,
+    index,
+    inDoubt,
+    ttlOf,
+  } = await readSurvivor(DISK, directory).catch(cause => {
     const isOther = cause instanceof StackError && cause.code === 'ERR_CONFLICT'
     throw isOther ? new StackError(cause.code, cause.message, { cause, hint: FOR_MACHINE }) : cause
   })
@@ -113,7 +119,12 @@ export async function openSurvivor(directory: string, warn: (text: string) => vo
     warn(
       `left out: this store's part of ${counted(inDoubt, 'transaction')} in doubt. Other stores may have committed theirs: compare their keys after the restore`,
     )
-  return { stores, keys: committedKeys({ look }, { savepoints }), people: async () => people, ttlOf }
+  return {
+    stores,
+    keys: committedKeys({ look: readRange }, { savepoints }),
+    people: async () => people,
+    ttlOf,
+  }
 }
 
 /** @throws StackError if the path is not a backup, is damaged, or contains a key that a store would reject */

@@ -33,7 +33,7 @@ const TXN_KEYS = 100
 const TXN_BYTES = 1024 * 1024
 /** Longest wait for a centre to become active again after a load, and the time between two looks, in ms. */
 const CENTRE_MS = 10_000
-const LOOK_MS = 100
+const POLL_MS = 100
 
 /** Tells the user how a copy goes. */
 interface CopyLog {
@@ -201,8 +201,8 @@ async function endCentres(api: StoreV1Client): Promise<boolean> {
 }
 
 async function centreIsActive(store: StoreClient): Promise<void> {
-  for (let ms = 0; ms < CENTRE_MS && (await store.get(ACTIVE_KEY)) === null; ms += LOOK_MS)
-    await delay(LOOK_MS)
+  for (let ms = 0; ms < CENTRE_MS && (await store.get(ACTIVE_KEY)) === null; ms += POLL_MS)
+    await delay(POLL_MS)
 }
 
 const hasSome = (people: PeopleRecords | null): people is PeopleRecords =>

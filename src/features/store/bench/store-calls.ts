@@ -50,14 +50,14 @@ export interface StoreAddresses {
 }
 
 /** A transaction that changes one key in each of two stores. @param here - client of the participant store */
-export async function commitTurn(rpc: RpcClient, here: RpcClient, places: StoreAddresses): Promise<OneCall> {
+export async function commitTurn(rpc: RpcClient, here: RpcClient, stores: StoreAddresses): Promise<OneCall> {
   const store = new StoreV1Client(rpc)
-  const placeOf = async (of: StoreV1Client, address: string): Promise<StorePlace> => {
+  const endpointOf = async (of: StoreV1Client, address: string): Promise<StorePlace> => {
     const { cluster, name } = await of.status()
     return { cluster, name, address, port: STORE_PORT }
   }
-  const coordinator = await placeOf(store, places.address)
-  const participant = await placeOf(new StoreV1Client(here), places.own)
+  const coordinator = await endpointOf(store, stores.address)
+  const participant = await endpointOf(new StoreV1Client(here), stores.own)
   let number = 0
   return async () => {
     const change: Change = { txn: putOf(`both/${number++ % 1_000}`), holder: null, request: null }

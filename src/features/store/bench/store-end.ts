@@ -35,7 +35,7 @@ import {
   grpcSettled,
   hasAll,
   leadByFirst,
-  localPlaces,
+  localEndpoints,
   longestPause,
   memberLeader,
   memberPuts,
@@ -192,8 +192,10 @@ const addressesOf = (members: MemberEndpoints): readonly string[] =>
   'addresses' in members ? members.addresses : []
 
 /** Returns the socket host to call from, and the members' etcd API addresses. */
-async function grpcPlaces(members: MemberEndpoints): Promise<[host: SocketHost, members: MemberAddress[]]> {
-  if ('ports' in members) return [kernelHost(), localPlaces(members.ports)]
+async function grpcEndpoints(
+  members: MemberEndpoints,
+): Promise<[host: SocketHost, members: MemberAddress[]]> {
+  if ('ports' in members) return [kernelHost(), localEndpoints(members.ports)]
   await foundMembers(host!, members.addresses)
   return [host!, members.addresses.map(address => ({ address, port: ETCD_PORT }))]
 }
@@ -231,35 +233,35 @@ async function answer(question: StoreQuestion): Promise<unknown> {
     case 'lead':
       return leadByFirst(host!, question.addresses)
     case 'settled':
-      return grpcSettled(...(await grpcPlaces(question)))
+      return grpcSettled(...(await grpcEndpoints(question)))
     case 'leader':
       if ('addresses' in question) {
         puts ??= await memberPuts(host!, question.addresses)
         return memberLeader(host!, question.addresses)
       }
-      return question.ports.indexOf((await grpcLeader(kernelHost(), localPlaces(question.ports))).port)
+      return question.ports.indexOf((await grpcLeader(kernelHost(), localEndpoints(question.ports))).port)
     case 'pause':
       if ('addresses' in question) puts ??= await memberPuts(host!, question.addresses)
       else puts ??= etcdPutsAnywhere(question.ports)
       return longestPause(puts, question.pid)
     case 'etcd':
       return flight(
-        await grpcPuts(kernelHost(), localPlaces(question.ports), question.clients),
+        await grpcPuts(kernelHost(), localEndpoints(question.ports), question.clients),
         question.clients,
         question,
       )
     case 'grpc': {
       const { clients } = question
-      return flight(await grpcPuts(...(await grpcPlaces(question)), clients), clients, question)
+      return flight(await grpcPuts(...(await grpcEndpoints(question)), clients), clients, question)
     }
     case 'fill-members':
       return fillMembers(host!, addressesOf(question), question)
     case 'has-all':
       return hasAll(host!, addressesOf(question), question.member)
     case 'grpc-fill':
-      return grpcFill(...(await grpcPlaces(question)), question.keys)
+      return grpcFill(...(await grpcEndpoints(question)), question.keys)
     case 'grpc-get':
-      return grpcGet(...(await grpcPlaces(question)), question.key)
+      return grpcGet(...(await grpcEndpoints(question)), question.key)
   }
 }
 

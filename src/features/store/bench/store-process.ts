@@ -8,7 +8,7 @@ import type { StoreEndOptions, StoreQuestion } from './store-end.ts'
 const START_TIMEOUT_MS = 300_000
 
 export class StoreProcess extends MeasuringProcess<StoreQuestion> {
-  constructor(place: PeerSite | null, options: StoreEndOptions) {
-    super(place, 'bench/store-end.js', options, START_TIMEOUT_MS)
+  constructor(site: PeerSite | null, options: StoreEndOptions) {
+    super(site, 'bench/store-end.js', options, START_TIMEOUT_MS)
   }
 }

@@ -28,24 +28,26 @@ events:
 })
 
 it('lease.yaml: a holder that stood still is refused when it wakes up; somebody else had the lease meanwhile', async () => {
-  const said: string[] = []
+  const messages: string[] = []
   await simulateLab(FEATURES, readLab(example('lease')), {
-    say: line => said.push(line.replace(/: number \d+$/, '')),
+    say: line => messages.push(line.replace(/: number \d+$/, '')),
   })
-  const pausedAt = said.indexOf('5.000 s: pause anna')
-  const wakeAt = said.indexOf('20.000 s: continue anna')
-  expect(said[pausedAt - 1]).toMatch(/ anna has the printer$/)
-  const meanwhile = said.slice(pausedAt + 1, wakeAt)
+  const pausedAt = messages.indexOf('5.000 s: pause anna')
+  const wakeAt = messages.indexOf('20.000 s: continue anna')
+  expect(messages[pausedAt - 1]).toMatch(/ anna has the printer$/)
+  const meanwhile = messages.slice(pausedAt + 1, wakeAt)
   expect(meanwhile.length).toBeGreaterThan(2)
   for (const line of meanwhile) expect(line).toMatch(/ ben has the printer$/)
-  expect(said[wakeAt + 1]).toMatch(/^20\.\d+ s: anna is refused: this lease has ended/)
-  expect(said.slice(wakeAt).some(line => line.endsWith('anna has the printer'))).toBe(true)
+  expect(messages[wakeAt + 1]).toMatch(/^20\.\d+ s: anna is refused: this lease has ended/)
+  expect(messages.slice(wakeAt).some(line => line.endsWith('anna has the printer'))).toBe(true)
 })
 
 it('reservation.yaml: there is one master, until the device fails: then there is none, though both nodes are well', async () => {
-  const said: string[] = []
-  await simulateLab(FEATURES, readLab(example('reservation')), { say: line => said.push(line) })
-  const masters = said.filter(line => line.includes('master')).map(line => line.replace(/^(\d+)\.\d+/, '$1'))
+  const messages: string[] = []
+  await simulateLab(FEATURES, readLab(example('reservation')), { say: line => messages.push(line) })
+  const masters = messages
+    .filter(line => line.includes('master'))
+    .map(line => line.replace(/^(\d+)\.\d+/, '$1'))
   expect(masters).toMatchInlineSnapshot(`
       [
         "0 s: hold n1 device as=master",
@@ -75,13 +77,13 @@ it('three-phase.yaml: under a partition three-phase commit is half done, E3PC is
 })
 
 it('split-brain.yaml: a minority waits, a majority goes on; stores without that rule give numbers twice', async () => {
-  const said: string[] = []
+  const messages: string[] = []
   const { counts } = await simulateLab<CountReports>(FEATURES, readLab(example('split-brain')), {
-    say: line => said.push(line),
+    say: line => messages.push(line),
   })
-  const apart = said.slice(
-    said.findIndex(line => line.includes('partition')),
-    said.findIndex(line => line.endsWith('heal')),
+  const apart = messages.slice(
+    messages.findIndex(line => line.includes('partition')),
+    messages.findIndex(line => line.endsWith('heal')),
   )
   const of = (name: string): number => apart.filter(line => line.includes(` ${name} counts`)).length
   expect([of('anna') > 0, of('ben') > 3, of('carla') > 3, of('dan') > 3]).toEqual([false, true, true, true])
@@ -95,12 +97,12 @@ it.each([
   ['dying-leader', ['n1', 'n2', 'n1']],
   ['one-way', ['n1', 'n3']],
 ])('%s.yaml: another member leads, and a program counts on without a gap', async (name, leaders) => {
-  const said: string[] = []
+  const messages: string[] = []
   const { counts } = await simulateLab<CountReports>(FEATURES, readLab(example(name)), {
-    say: line => said.push(line),
+    say: line => messages.push(line),
   })
-  expect(said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(leaders)
-  const numbers = said.flatMap(line => / counts (\d+)$/.exec(line)?.[1] ?? [])
+  expect(messages.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(leaders)
+  const numbers = messages.flatMap(line => / counts (\d+)$/.exec(line)?.[1] ?? [])
   // Twice a second for thirteen seconds, but for those in which it waits for a leader.
   expect(numbers.length).toBeGreaterThan(22)
   expect(numbers).toEqual(numbers.map((_, at) => `${at + 1}`))
@@ -108,13 +110,13 @@ it.each([
 })
 
 it('dying-device.yaml: a quorum device dies, helps one node to go on, and is told anew what it has forgotten', async () => {
-  const said: string[] = []
+  const messages: string[] = []
   const { counts } = await simulateLab<CountReports>(FEATURES, readLab(example('dying-device')), {
-    say: line => said.push(line),
+    say: line => messages.push(line),
   })
-  const leaders = said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])
+  const leaders = messages.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])
   expect(leaders).toEqual(['n1', 'n2', 'n1', 'n2', 'n2'])
-  const counted = said.filter(line => / anna counts \d+$/.test(line)).map(line => Number.parseFloat(line))
+  const counted = messages.filter(line => / anna counts \d+$/.test(line)).map(line => Number.parseFloat(line))
   // Nobody has to wait for a node that is dead.
   expect(counted.filter((at, i) => i > 0 && at - counted[i - 1]! > 5)).toEqual([])
   expect(counts).toMatchObject([{ counted: counted.length, twice: [] }])
@@ -138,11 +140,11 @@ events:
   - at 25s: kill n2 for=4s
   - at 30s: heal
 `
-  const said: string[] = []
+  const messages: string[] = []
   const { counts } = await simulateLab<CountReports>(FEATURES, parseLab('f', text, { mode: 'sim' }), {
-    say: line => said.push(line),
+    say: line => messages.push(line),
   })
-  expect(said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(['n1', 'n2', 'n1'])
+  expect(messages.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(['n1', 'n2', 'n1'])
   expect(counts[0]!.twice).toEqual([])
   expect(counts[0]!.counted).toBeGreaterThan(25)
 })
@@ -150,11 +152,13 @@ events:
 it('holders whose machines die begin again with them; one that stands still to the end is no trouble', async () => {
   const events = ['at 0s: hold a s', 'at 3s: power-off a for=1s', 'at 25s: kill s for=1s', 'at 40s: pause a']
   const text = `version: 1\nname: x\nnodes: {a: , s: {services: {store: {directory: d}}}}\nlinks: [a -- s]\nevents: [${events.join(', ')}]`
-  const said: string[] = []
+  const messages: string[] = []
   await simulateLab(FEATURES, parseLab('f', text, { mode: 'sim' }), {
-    say: line => said.push(line),
+    say: line => messages.push(line),
   })
-  const turns = said.filter(line => line.includes('a has the printer')).map(line => Number.parseFloat(line))
+  const turns = messages
+    .filter(line => line.includes('a has the printer'))
+    .map(line => Number.parseFloat(line))
   for (const [from, to] of [
     [0, 3],
     [4, 25],

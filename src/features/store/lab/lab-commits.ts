@@ -78,7 +78,7 @@ export class LabCommits extends Player {
   override async ask(): Promise<void> {
     const reports: CommitReport[] = []
     for (const { names, ...commit } of this.begun) {
-      const found = await Promise.all(names.map(name => this.look(name, keyOf(commit.number))))
+      const found = await Promise.all(names.map(name => this.hasKey(name, keyOf(commit.number))))
       const named = (wanted: boolean | null): string[] => names.filter((_, at) => found[at] === wanted)
       reports.push({ ...commit, done: named(true), undone: named(false), unknown: named(null) })
     }
@@ -101,7 +101,7 @@ export class LabCommits extends Player {
    * @returns whether the key exists; null if the store does not answer (its node is dead, or the store awaits a commit
    * decision)
    */
-  private async look(name: string, key: string): Promise<boolean | null> {
+  private async hasKey(name: string, key: string): Promise<boolean | null> {
     if (!this.lab.names.includes(name)) return null
     try {
       const address = this.addressOf(name)

@@ -21,13 +21,13 @@ import { delay } from '../../../stack/base/delay.ts'
 const KEY = 'count'
 
 /** How a program gets its next number. */
-interface Way {
+interface CounterStrategy {
   next(): Promise<number>
   close(): Promise<void>
 }
 
 /** A replicated store, whose leader answers. */
-class OneStore implements Way {
+class OneStore implements CounterStrategy {
   private static readonly TIMEOUT_MS = 2_000
   private readonly node: Node
   private readonly addresses: readonly string[]
@@ -40,8 +40,8 @@ class OneStore implements Way {
 
   async next(): Promise<number> {
     const [address, ...others] = this.addresses as [string, ...string[]]
-    const place = { address, others, timeoutMs: OneStore.TIMEOUT_MS }
-    this.store ??= await connectStore(this.node, place)
+    const endpoint = { address, others, timeoutMs: OneStore.TIMEOUT_MS }
+    this.store ??= await connectStore(this.node, endpoint)
     return countIn(this.store)
   }
 
@@ -51,7 +51,7 @@ class OneStore implements Way {
 }
 
 /** One store per node, with the number copied between them, as in systems that treat an unresponsive node as dead. */
-class CopiedStores implements Way {
+class CopiedStores implements CounterStrategy {
   private static readonly TIMEOUT_MS = 300
   private readonly node: Node
   private readonly addresses: readonly string[]
@@ -76,8 +76,8 @@ class CopiedStores implements Way {
   private async at<T>(address: string, act: (store: StoreClient) => Promise<T>): Promise<T | null> {
     let rpc: RpcClient | null = null
     try {
-      const place = { address, port: STORE_PORT, transport: 'tcp' as const }
-      rpc = await RpcClient.connect(this.node, { ...place, timeoutMs: CopiedStores.TIMEOUT_MS })
+      const endpoint = { address, port: STORE_PORT, transport: 'tcp' as const }
+      rpc = await RpcClient.connect(this.node, { ...endpoint, timeoutMs: CopiedStores.TIMEOUT_MS })
       return await act(new StoreClient(new StoreV1Client(rpc)))
     } catch {
       return null
@@ -103,34 +103,34 @@ export interface CounterContext extends SimProgramContext {
   readonly addresses: readonly string[]
   readonly isShared: boolean
   readonly everyMs: number
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
 }
 
 export class Counter implements SimProgram {
   readonly numbers: number[] = []
-  private readonly place: CounterContext
-  private way: Way | null = null
+  private readonly context: CounterContext
+  private strategy: CounterStrategy | null = null
   private isWaiting = false
   isOver = false
 
-  constructor(place: CounterContext) {
-    this.place = place
+  constructor(context: CounterContext) {
+    this.context = context
   }
 
   run(): Promise<void> {
-    return runSimProgram(this.place, this)
+    return runSimProgram(this.context, this)
   }
 
   async live(node: Node): Promise<void> {
-    const { addresses, isShared, everyMs } = this.place
-    const way = isShared ? new OneStore(node, addresses) : new CopiedStores(node, addresses)
-    this.way = way
-    for (; !this.isOver; await delay(node.runtime, everyMs)) await this.count(way)
+    const { addresses, isShared, everyMs } = this.context
+    const strategy = isShared ? new OneStore(node, addresses) : new CopiedStores(node, addresses)
+    this.strategy = strategy
+    for (; !this.isOver; await delay(node.runtime, everyMs)) await this.count(strategy)
   }
 
-  private async count(way: Way): Promise<void> {
+  private async count(strategy: CounterStrategy): Promise<void> {
     try {
-      const number = await way.next()
+      const number = await strategy.next()
       this.numbers.push(number)
       this.isWaiting = false
       this.report(`counts ${number}`)
@@ -141,13 +141,13 @@ export class Counter implements SimProgram {
   }
 
   private report(text: string): void {
-    const { lab, from, say } = this.place
-    say(`${from} ${text}`)
+    const { lab, from, log } = this.context
+    log(`${from} ${text}`)
     markProgram(lab, from, text, KEY)
   }
 
   async end(): Promise<void> {
     this.isOver = true
-    await this.way?.close()
+    await this.strategy?.close()
   }
 }

@@ -43,8 +43,8 @@ export class LabGroups extends Player {
 
   /** @param device - the node whose witness serves as the store's quorum device */
   private found(names: readonly string[], device?: string): void {
-    const places = names.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
-    const [first, ...others] = places as [(typeof places)[0], ...typeof places]
+    const endpoints = names.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
+    const [first, ...others] = endpoints as [(typeof endpoints)[0], ...typeof endpoints]
     const node = this.lab.node(names[0]!)
     const founded = async (): Promise<void> => {
       await foundGroup(node, [first, ...others])
@@ -62,9 +62,9 @@ export class LabGroups extends Player {
 
   /** Starts a program that counts in a store. */
   private count(from: string, stores: readonly string[], everyMs: number, isShared: boolean): void {
-    const { world, lab, say } = this
+    const { world, lab, say: log } = this
     const addresses = stores.map(name => this.addressOf(name))
-    const counter = new Counter({ world, lab, from, addresses, isShared, everyMs, say })
+    const counter = new Counter({ world, lab, from, addresses, isShared, everyMs, log })
     this.begun.push({ from, stores, counter, run: counter.run() })
   }
 

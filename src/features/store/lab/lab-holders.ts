@@ -30,39 +30,39 @@ export interface HolderContext extends SimProgramContext {
   readonly address: string
   /** Whether the program keeps the lease as long as it can. */
   readonly isMaster: boolean
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
 }
 
 export class LeaseHolder implements SimProgram {
-  private readonly place: HolderContext
+  private readonly context: HolderContext
   private store: StoreClient | null = null
   isOver = false
 
-  constructor(place: HolderContext) {
-    this.place = place
+  constructor(context: HolderContext) {
+    this.context = context
   }
 
   /** Takes turns until the program is stopped. */
   run(): Promise<void> {
-    return runSimProgram(this.place, this)
+    return runSimProgram(this.context, this)
   }
 
   async live(node: Node): Promise<void> {
-    const { address, lab, from, say } = this.place
+    const { address, lab, from, log } = this.context
     this.store = null
     while (!this.isOver)
       try {
         this.store ??= await connectStore(node, { address })
-        await (this.place.isMaster ? this.lead(node, this.store) : this.turn(node, this.store))
+        await (this.context.isMaster ? this.lead(node, this.store) : this.turn(node, this.store))
       } catch (error) {
         const what = error instanceof StoreRefusal ? `${from} is refused` : from
         if (!this.isOver) {
-          say(`${what}: ${(error as Error).message}`)
+          log(`${what}: ${(error as Error).message}`)
           markProgram(
             lab,
             from,
             `fails: ${(error as Error).message}`,
-            this.place.isMaster ? RESERVATION : NAME,
+            this.context.isMaster ? RESERVATION : NAME,
           )
         }
         await delay(node.runtime, EVERY_MS)
@@ -70,9 +70,9 @@ export class LeaseHolder implements SimProgram {
   }
 
   private async turn(node: Node, store: StoreClient): Promise<void> {
-    const { from, say } = this.place
+    const { from, log } = this.context
     await new Leases(store, node.runtime).hold(NAME, async lease => {
-      say(`${from} has the ${NAME}: number ${lease.number}`)
+      log(`${from} has the ${NAME}: number ${lease.number}`)
       node.runtime.markRole({
         kind: 'service',
         text: 'begins to print',
@@ -92,9 +92,9 @@ export class LeaseHolder implements SimProgram {
   }
 
   private async lead(node: Node, store: StoreClient): Promise<void> {
-    const { from, say } = this.place
+    const { from, log } = this.context
     const serve = async ({ signal, holder }: Lease): Promise<void> => {
-      say(`${from} is the master`)
+      log(`${from} is the master`)
       const because = [leaseMarkName(holder.lease, 'held')]
       node.runtime.markRole({
         kind: 'service',
@@ -113,7 +113,7 @@ export class LeaseHolder implements SimProgram {
         }),
       )
       while (!this.isOver && !signal.aborted) await delay(node.runtime, EVERY_MS)
-      if (!this.isOver) say(`${from} is no longer the master`)
+      if (!this.isOver) log(`${from} is no longer the master`)
     }
     await new Leases(store, node.runtime).hold(RESERVATION, serve, { ttlMs: RESERVATION_MS })
   }
@@ -121,6 +121,6 @@ export class LeaseHolder implements SimProgram {
   async end(): Promise<void> {
     this.isOver = true
     // A dead node's connection never finishes closing.
-    if (this.place.lab.names.includes(this.place.from)) await this.store?.close()
+    if (this.context.lab.names.includes(this.context.from)) await this.store?.close()
   }
 }

@@ -8,16 +8,16 @@ import { rotLog } from './rot.ts'
 class LabStores extends Player {
   readonly plays: Plays = {
     hold: ({ targets: [from = '', to = ''], options }) => {
-      const { world, lab, say } = this
-      const place = {
+      const { world, lab, say: log } = this
+      const context = {
         world,
         lab,
         from,
         address: this.addressOf(to),
         isMaster: options['as'] === 'master',
-        say,
+        log,
       }
-      this.stage.traffic.accompany(new LeaseHolder(place))
+      this.stage.traffic.accompany(new LeaseHolder(context))
     },
     rot: async ({ targets }) => rotLog(await this.stage.filesOfKilled(targets[0]!), this.stage.random),
   }

@@ -38,12 +38,12 @@ const filesOn = ({ files }: StoredFiles, isWanted: (name: string) => boolean): J
 export function rotLog(platter: StoredFiles, random: Random): void {
   const [mark] = filesOn(platter, name => name === MARK)
   const marked = mark === undefined ? 0 : (markIn(mark.bytes)?.sequence ?? 0)
-  const places = journalOn(platter)
+  const extents = journalOn(platter)
     .filter(({ name }) => name.startsWith('log'))
     .map((log, at, { length }) => provenOf(log, at === length - 1 ? marked : null))
     .filter(({ start, end }) => start < end)
-  if (places.length === 0) return
-  const { inode, start, end } = places[random.below(places.length)]!
+  if (extents.length === 0) return
+  const { inode, start, end } = extents[random.below(extents.length)]!
   inode.rot(random, start, end)
 }
 

@@ -104,7 +104,7 @@ function tableOf({ trust, ports, plain }: NodeAccess, width: number): string {
   const leavesOutNodes = ports.some(
     ({ state, callers }) => state === 'sealed' && !callers.includes('node:*') && !callers.includes('anyone'),
   )
-  const rows = ports.map(one => [`  ${one.service}`, placeOf(one), callersText(one)])
+  const rows = ports.map(one => [`  ${one.service}`, endpointOf(one), callersText(one)])
   return [
     `mTLS ("trust") is ${trust ? 'on' : 'off'}${ports.length === 0 ? ', and no service has a port' : ''}`,
     ...(rows.length === 0 ? [] : [tableText(rows, width, { hasHead: false })]),
@@ -113,7 +113,7 @@ function tableOf({ trust, ports, plain }: NodeAccess, width: number): string {
   ].join('\n')
 }
 
-const placeOf = ({ protocol, transport, port, kernel, address }: PortAccess): string =>
+const endpointOf = ({ protocol, transport, port, kernel, address }: PortAccess): string =>
   `${port}/${transport ?? protocol}${kernel !== null ? ` on the kernel's ${kernel}` : address ? ` on the node's ${address}` : ''}`
 
 function callersText({ service, state, callers, from }: PortAccess): string {

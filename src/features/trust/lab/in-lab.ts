@@ -3,8 +3,8 @@ import * as v from 'valibot'
 import type { RunningNodes } from '../../../lab/player/stage.ts'
 import type { InprocCertifier, LabCertifier, LabHooks } from '../../../lab/plugin.ts'
 import type { LabAuthority } from './lab-authority.ts'
-import { joinedTrust, placeAuthority, withLabAuthority } from './lab-renewal.ts'
-import { type LabWithTrust, labTrustSchema, placeTrust } from './lab-trust.ts'
+import { installAuthority, joinedTrust, withLabAuthority } from './lab-renewal.ts'
+import { installTrust, type LabWithTrust, labTrustSchema } from './lab-trust.ts'
 
 interface AuthorityCertifier extends InprocCertifier {
   readonly authority?: LabAuthority | null
@@ -68,7 +68,7 @@ export const trustInLab: LabHooks<LabWithTrust> = {
     ...trustKey('ports', "Changes the lab's trust for this node; false: the node gets no certificate"),
     actOn: 'stacks and kernel hosts',
   },
-  placeInLab: (nodes, file) => placeAuthority(placeTrust(nodes, file), file.complain),
+  placeInLab: (nodes, file) => installAuthority(installTrust(nodes, file), file.complain),
   // Some services check whether their node has `trust`. The real files replace these when the node starts.
   inNodeFile: ({ trust }) => trust && { trust: { root: 'root', certificate: 'certificate', key: 'key' } },
   inLabTrial: ({ trust, ...config }) =>

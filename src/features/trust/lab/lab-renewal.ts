@@ -17,7 +17,7 @@ const optionsOf = ({ authority }: Services): Readonly<Record<string, unknown>> =
   typeof authority === 'object' ? authority : {}
 
 /** Makes a `services.authority` without a directory serve the lab's authority, and the other nodes renew there. */
-export function placeAuthority(nodes: readonly LabNode[], complain: Complain): readonly LabNode[] {
+export function installAuthority(nodes: readonly LabNode[], complain: Complain): readonly LabNode[] {
   const [server, ...more] = nodes.filter(
     ({ services }) => services['authority'] && !('directory' in optionsOf(services)),
   )

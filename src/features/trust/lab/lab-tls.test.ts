@@ -23,7 +23,7 @@ describe('the calls of "putnext rpc call" through a node with trust', () => {
     })
     const call = async (
       from: string,
-      place: { port?: number; transport: 'tcp' | 'udp' },
+      endpoint: { port?: number; transport: 'tcp' | 'udp' },
     ): Promise<RpcCallLine[]> => {
       const lines: RpcCallLine[] = []
       const request = {
@@ -38,7 +38,7 @@ describe('the calls of "putnext rpc call" through a node with trust', () => {
       }
       const done = rpcCalls(
         simulation.lab.node(from),
-        { ...request, ...place },
+        { ...request, ...endpoint },
         new AbortController().signal,
         line => lines.push(line),
       )

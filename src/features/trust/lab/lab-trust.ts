@@ -93,7 +93,7 @@ const strayRules = (
     ...new Set(nodes.flatMap(({ services }) => ruleNames(features, services))),
   ])
 
-export function placeTrust(
+export function installTrust(
   nodes: readonly LabNode[],
   { features, input, complain }: LabReading<LabWithTrust>,
 ): LabNode[] {

@@ -12,9 +12,9 @@ const ASK_MS = 5_000
 
 const LAST_LOGIN = v.object({ version: v.literal(1), authority: v.string(), user: v.string() })
 
-export function lastLogin(place: TicketPaths): v.InferOutput<typeof LAST_LOGIN> | null {
+export function lastLogin(paths: TicketPaths): v.InferOutput<typeof LAST_LOGIN> | null {
   try {
-    return v.parse(LAST_LOGIN, JSON.parse(readFileSync(place.login, 'utf8')))
+    return v.parse(LAST_LOGIN, JSON.parse(readFileSync(paths.login, 'utf8')))
   } catch {
     // The file only supplies defaults.
     return null
@@ -32,22 +32,22 @@ export async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Pr
 
 /** @returns the reason if that fails */
 export async function askAuthority(
-  place: TicketPaths,
+  paths: TicketPaths,
   signal: AbortSignal,
   act: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
   waitMs = ASK_MS,
 ): Promise<string | null> {
-  const last = lastLogin(place)
+  const last = lastLogin(paths)
   if (last === null) return 'the address of the CA is not known'
-  const patience = new AbortController()
-  const timer = setTimeout(() => patience.abort(), waitMs)
+  const deadline = new AbortController()
+  const timer = setTimeout(() => deadline.abort(), waitMs)
   try {
     await onSockets(sockets =>
-      act(sockets, authorityUrl(last.authority), AbortSignal.any([signal, patience.signal])),
+      act(sockets, authorityUrl(last.authority), AbortSignal.any([signal, deadline.signal])),
     )
     return null
   } catch (error) {
-    if (patience.signal.aborted) return `the CA at ${last.authority} does not answer`
+    if (deadline.signal.aborted) return `the CA at ${last.authority} does not answer`
     if (error instanceof StackError) return error.message
     if (signal.aborted) return 'the request was given up'
     throw error

@@ -33,21 +33,21 @@ const FOREIGN: readonly CertificateFault[] = [
 ]
 
 /** @throws StackError `ERR_ACCESS`, with a message for each fault */
-export function readTicket(place: TicketPaths): CheckedTicket {
+export function readTicket(paths: TicketPaths): CheckedTicket {
   const refusal = (fault: string, hint = AGAIN): StackError =>
-    new StackError('ERR_ACCESS', `the ticket in ${place.ticket} ${fault}`, { hint })
+    new StackError('ERR_ACCESS', `the ticket in ${paths.ticket} ${fault}`, { hint })
   const unusable = (error: unknown): unknown =>
     error instanceof StackError && error.code !== 'ERR_ACCESS'
       ? refusal(`cannot be used: ${error.message}`)
       : error
   try {
-    const chain = readCertificates(place.ticket)
-    const isKeyless = !String(readPemOrDer(place.ticket)).includes('PRIVATE KEY')
+    const chain = readCertificates(paths.ticket)
+    const isKeyless = !String(readPemOrDer(paths.ticket)).includes('PRIVATE KEY')
     const bound = 'a ticket works only with the key that its login made: get your own with "putnext login"'
     if (isKeyless) throw refusal('has no private key', bound)
-    const key = readKey(place.ticket)
+    const key = readKey(paths.ticket)
     const own = certifiedKeyOf({ key, chain })
-    const credentials = new HeldCredentials({ roots: readCertificates(place.root), own, wallMs: Date.now })
+    const credentials = new HeldCredentials({ roots: readCertificates(paths.root), own, wallMs: Date.now })
     const identity = credentials.verify(
       chain.map(({ der }) => der),
       'client',
@@ -59,7 +59,7 @@ export function readTicket(place: TicketPaths): CheckedTicket {
     if (error.fault === 'bad-signature') throw refusal('was altered: its signature does not fit its content')
     if (!FOREIGN.includes(error.fault)) throw error
     throw refusal(
-      `is from a foreign CA, which is not below the root in ${place.root}`,
+      `is from a foreign CA, which is not below the root in ${paths.root}`,
       'log in at your own CA: "putnext login ADDRESS --root FINGERPRINT"',
     )
   }
@@ -80,8 +80,8 @@ interface FetchedList {
  * The revocation list of a person's commands. It is kept beside the ticket, and fetched as often as nodes fetch it.
  * While the authority cannot be reached, the last list stays in force: an outage must not lock operators out.
  */
-export class KeptRevocations {
-  private readonly place: TicketPaths
+export class CachedRevocations {
+  private readonly paths: TicketPaths
   private readonly credentials: HeldCredentials
   private triedMs = 0
   private refreshMs = REFRESH_MS
@@ -89,20 +89,20 @@ export class KeptRevocations {
   /** Why the kept list cannot be used, until a fetched one replaces it. */
   private fault: string | null = null
 
-  private constructor(place: TicketPaths, credentials: HeldCredentials) {
-    this.place = place
+  private constructor(paths: TicketPaths, credentials: HeldCredentials) {
+    this.paths = paths
     this.credentials = credentials
   }
 
   /** Applies the kept list to `credentials`. */
-  static load(place: TicketPaths, credentials: HeldCredentials): KeptRevocations {
-    const kept = new KeptRevocations(place, credentials)
+  static load(paths: TicketPaths, credentials: HeldCredentials): CachedRevocations {
+    const cached = new CachedRevocations(paths, credentials)
     try {
-      if (existsSync(place.revoked)) applyRevocationFile(credentials, place.revoked)
+      if (existsSync(paths.revoked)) applyRevocationFile(credentials, paths.revoked)
     } catch (error) {
-      kept.fault = (error as Error).message
+      cached.fault = (error as Error).message
     }
-    return kept
+    return cached
   }
 
   /**
@@ -114,12 +114,12 @@ export class KeptRevocations {
     await this.refresh(signal)
     if (this.fault !== null)
       throw new StackError('ERR_ACCESS', `the revocation list cannot be used: ${this.fault}`, {
-        hint: `log in again: "putnext login"; or delete ${this.place.revoked}`,
+        hint: `log in again: "putnext login"; or delete ${this.paths.revoked}`,
       })
   }
 
   private async refresh(signal: AbortSignal): Promise<void> {
-    if (signal.aborted || !existsSync(this.place.login)) return
+    if (signal.aborted || !existsSync(this.paths.login)) return
     // A clock that was set back must not postpone the fetch.
     if (Date.now() < this.triedMs || Date.now() >= this.triedMs + this.refreshMs) {
       await this.fetch(signal, FETCH_MS)
@@ -132,7 +132,7 @@ export class KeptRevocations {
 
   private readLastAttempt(): void {
     try {
-      const { version, triedMs, refreshMs } = JSON.parse(readFileSync(this.place.fetched, 'utf8'))
+      const { version, triedMs, refreshMs } = JSON.parse(readFileSync(this.paths.fetched, 'utf8'))
       if (version !== 1 || !Number.isFinite(triedMs) || !(refreshMs >= REFRESH_MS_MIN)) return
       this.triedMs = triedMs
       this.refreshMs = refreshMs
@@ -148,10 +148,10 @@ export class KeptRevocations {
       import('../service/authority/client/login.ts'),
     ])
     const failure = await askAuthority(
-      this.place,
+      this.paths,
       signal,
-      async (sockets, url, patience) =>
-        this.apply(await loginServer(sockets, url, this.credentials, patience).revocations()),
+      async (sockets, url, deadline) =>
+        this.apply(await loginServer(sockets, url, this.credentials, deadline).revocations()),
       waitMs,
     )
     this.triedMs = Date.now()
@@ -166,7 +166,7 @@ export class KeptRevocations {
   applyCurrent(list: FetchedList): void {
     const refusal = (reason: string): StackError =>
       new StackError('ERR_ACCESS', `the server's revocation list is refused: ${reason}`, {
-        hint: `check the address, since a revoked node may pose as the CA. If a clock was wrong, set it and delete ${this.place.revoked}`,
+        hint: `check the address, since a revoked node may pose as the CA. If a clock was wrong, set it and delete ${this.paths.revoked}`,
       })
     try {
       this.apply(list, 'it')
@@ -187,11 +187,11 @@ export class KeptRevocations {
 
   /** Also records a failed attempt, so that the next commands do not wait for the authority again. */
   save(): void {
-    const { place, triedMs, refreshMs, unsaved } = this
+    const { paths, triedMs, refreshMs, unsaved } = this
     this.unsaved = null
     try {
-      if (unsaved !== null) replaceFile(place.revoked, unsaved)
-      replaceFile(place.fetched, `${JSON.stringify({ version: 1, triedMs, refreshMs })}\n`)
+      if (unsaved !== null) replaceFile(paths.revoked, unsaved)
+      replaceFile(paths.fetched, `${JSON.stringify({ version: 1, triedMs, refreshMs })}\n`)
     } catch {
       // With a read-only folder, each command fetches the list.
     }
@@ -208,17 +208,17 @@ interface AppliedTicket {
 const applied = new WeakMap<Runtime, AppliedTicket>()
 
 /** Call this before each connection, so that a long-running command picks up the ticket of a later login. */
-export function applyTicket(runtime: Runtime, place: TicketPaths): Promise<void> {
-  const { ino, ctimeMs } = statSync(place.ticket)
+export function applyTicket(runtime: Runtime, paths: TicketPaths): Promise<void> {
+  const { ino, ctimeMs } = statSync(paths.ticket)
   const version = `${ino} ${ctimeMs}`
   const last = applied.get(runtime)
   if (last?.version === version) return last.ready
-  const { credentials } = readTicket(place)
+  const { credentials } = readTicket(paths)
   enableTrust(runtime, credentials)
   signCalls(runtime, credentials, knownCall)
   last?.ending.abort()
   const ending = new AbortController()
-  const ready = KeptRevocations.load(place, credentials).follow(ending.signal)
+  const ready = CachedRevocations.load(paths, credentials).follow(ending.signal)
   applied.set(runtime, { version, ready, ending })
   return ready
 }

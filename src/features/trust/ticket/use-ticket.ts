@@ -9,6 +9,6 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
  * @throws StackError `ERR_ACCESS` if the ticket cannot be used
  */
 export async function useTicket(runtime: Runtime, env: UserEnvironment): Promise<void> {
-  const place = existingTicketPaths(env)
-  if (place !== null) await (await import('./ticket.ts')).applyTicket(runtime, place)
+  const paths = existingTicketPaths(env)
+  if (paths !== null) await (await import('./ticket.ts')).applyTicket(runtime, paths)
 }

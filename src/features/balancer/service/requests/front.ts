@@ -34,7 +34,7 @@ export interface FrontOptions {
 
 export class Front<S extends FrontSession> {
   readonly sessions = new Set<S>()
-  readonly places: BackendTargets
+  readonly targets: BackendTargets
   private readonly host: SocketHost
   private readonly options: FrontOptions
   private readonly begin: (client: TcpConnection) => S
@@ -45,12 +45,12 @@ export class Front<S extends FrontSession> {
   /** @param begin - creates the session that owns a new connection */
   constructor(
     host: SocketHost,
-    places: BackendTargets,
+    targets: BackendTargets,
     options: FrontOptions,
     begin: (client: TcpConnection) => S,
   ) {
     this.host = host
-    this.places = places
+    this.targets = targets
     this.options = options
     this.begin = begin
     const text = `${options.address} has ${SESSIONS_MAX} connections, which is the most; others are reset`

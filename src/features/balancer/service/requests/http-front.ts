@@ -11,10 +11,10 @@ export function httpFront(
   options: FrontOptions,
   limits: Pick<HttpFarm, 'answerMs' | 'idleMs'>,
 ): RequestFront {
-  const places = new BackendTargets()
+  const targets = new BackendTargets()
   const upstreams = new Upstreams(host.runtime)
   const farm: HttpFarm = {
-    places,
+    targets,
     upstreams,
     ...limits,
     get now() {
@@ -22,13 +22,13 @@ export function httpFront(
     },
     ended: (session: HttpSession) => front.sessions.delete(session),
   }
-  const front: Front<HttpSession> = new Front(host, places, options, client => new HttpSession(farm, client))
-  places.onTrouble = place => {
-    upstreams.close(place)
-    for (const session of [...front.sessions]) session.troubled(place)
+  const front: Front<HttpSession> = new Front(host, targets, options, client => new HttpSession(farm, client))
+  targets.onTrouble = target => {
+    upstreams.close(target)
+    for (const session of [...front.sessions]) session.troubled(target)
   }
   return {
-    places,
+    targets,
     listen: () => front.listen(),
     stop: keepsAddress => {
       front.stop(keepsAddress)

@@ -34,7 +34,7 @@ const LEAVING_MS = 2_000
 
 /** State shared by the sessions of one farm. */
 export interface HttpFarm {
-  readonly places: BackendTargets
+  readonly targets: BackendTargets
   readonly upstreams: Upstreams
   /** Timeout for a response head, in ms. */
   readonly answerMs: number
@@ -159,22 +159,22 @@ export class HttpSession implements UpstreamUser {
   // ---- to a backend
 
   private ask(request: HttpRequest): void {
-    const { places, upstreams } = this.farm
+    const { targets, upstreams } = this.farm
     this.movedAt = this.farm.now
     this.wasAsked = false
     while (request.tried.length < TRIES_MAX) {
-      const place = places.next(each => !request.tried.includes(each))
-      if (place === null) break
+      const target = targets.next(each => !request.tried.includes(each))
+      if (target === null) break
       try {
-        this.upstream = upstreams.take(place, this.ends, request.isTunnel, this)
+        this.upstream = upstreams.take(target, this.ends, request.isTunnel, this)
       } catch {
-        request.tried.push(place)
+        request.tried.push(target)
         continue
       }
-      place.busy++
+      target.busy++
       const { outlet } = this.upstream
       outlet.write(latin1(request.text))
-      for (const piece of request.held ?? []) outlet.write(piece)
+      for (const chunk of request.held ?? []) outlet.write(chunk)
       return
     }
     const count = request.tried.length
@@ -273,10 +273,10 @@ export class HttpSession implements UpstreamUser {
     const { upstream } = this
     if (upstream === null) return
     this.upstream = null
-    upstream.place.busy--
+    upstream.target.busy--
     if (hasAnswered) {
-      upstream.place.answered++
-      this.farm.places.requests.answered++
+      upstream.target.answered++
+      this.farm.targets.requests.answered++
     }
     if (mayGoOn) this.farm.upstreams.giveBack(upstream)
     else upstream.abort()
@@ -292,14 +292,14 @@ export class HttpSession implements UpstreamUser {
   upstreamLost(): void {
     const { request, upstream } = this
     if (request === null || upstream === null) return
-    const { isConnected, isUsed, place, seal } = upstream
+    const { isConnected, isUsed, target, seal } = upstream
     if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) return this.cut()
     this.leaveUpstream(false, false)
-    place.unanswered++
+    target.unanswered++
     // Blame the backend only if the connection was new: a reused idle connection may close at any time.
     if (!isUsed) {
-      request.tried.push(place)
-      this.farm.places.onSilent(place.address, place.port, seal !== null && seal.refusal !== null)
+      request.tried.push(target)
+      this.farm.targets.onSilent(target.address, target.port, seal !== null && seal.refusal !== null)
     }
     if (!isConnected || request.isRepeatable) {
       this.ask(request)
@@ -310,12 +310,12 @@ export class HttpSession implements UpstreamUser {
   }
 
   /** Called when a backend is dead, or did not answer another client. */
-  troubled(place: BackendTarget): void {
+  troubled(target: BackendTarget): void {
     const { request, upstream } = this
-    if (upstream?.place !== place || request === null) return
-    if (place.isDead) return this.upstreamLost()
+    if (upstream?.target !== target || request === null) return
+    if (target.isDead) return this.upstreamLost()
     const canMove = this.answer === null && (!upstream.isConnected || request.isRepeatable)
-    if (canMove && this.farm.places.hasNext(each => each !== place && !request.tried.includes(each)))
+    if (canMove && this.farm.targets.hasNext(each => each !== target && !request.tried.includes(each)))
       this.upstreamLost()
   }
 
@@ -359,7 +359,7 @@ export class HttpSession implements UpstreamUser {
   private refuse({ status, why }: HttpRefusal): void {
     // The refusal would become the end of the response that has begun.
     if (this.answer !== null) return this.cut()
-    if (/^50[234]/.test(status)) this.farm.places.requests.failed++
+    if (/^50[234]/.test(status)) this.farm.targets.requests.failed++
     this.leaveUpstream(false, false)
     const isHead = this.request?.method === 'HEAD'
     const fields = [
@@ -452,7 +452,7 @@ export class HttpSession implements UpstreamUser {
     }
     if (waited > SILENT_MS && !this.wasAsked) {
       this.wasAsked = true
-      this.farm.places.onSilent(upstream.place.address, upstream.place.port)
+      this.farm.targets.onSilent(upstream.target.address, upstream.target.port)
     }
     if (!upstream.isConnected) {
       if (waited > CONNECT_MS) this.upstreamLost()

@@ -14,7 +14,7 @@ import { qenable } from '../../../../stack/streams/queue.ts'
 /** Largest head in bytes, including its empty line. */
 export const HEAD_BYTES_MAX = 32 * 1024
 /** Scratch buffer for the bytes examined at one time, shared by all connections. */
-const piece = Buffer.allocUnsafeSlow(2_048)
+const chunk = Buffer.allocUnsafeSlow(2_048)
 /** The empty line that ends a head. The head's parser decides whether such line endings are allowed. */
 const END = /\n\r?\n/g
 /** Empty lines in front of a request are passed over (RFC 9112 §2.2). */
@@ -44,10 +44,10 @@ export class Inlet {
       const mp = this.tcp.getmsg()
       if (mp === null) return null
       const size = messageBytes(mp)
-      const part = Math.min(size, piece.length)
-      readMessage(mp, 0, piece, 0, part, 'edge')
+      const part = Math.min(size, chunk.length)
+      readMessage(mp, 0, chunk, 0, part, 'edge')
       const known = this.begun.length
-      this.begun += piece.toString('latin1', 0, part)
+      this.begun += chunk.toString('latin1', 0, part)
       this.begun = this.begun.replace(EMPTY_LINES, '')
       END.lastIndex = Math.max(0, known - 2)
       if (!END.test(this.begun)) {
@@ -67,10 +67,10 @@ export class Inlet {
     const mp = this.tcp.getmsg()
     if (mp === null) return ''
     const size = messageBytes(mp)
-    const part = Math.min(size, bytesMax, piece.length)
-    readMessage(mp, 0, piece, 0, part, 'edge')
+    const part = Math.min(size, bytesMax, chunk.length)
+    readMessage(mp, 0, chunk, 0, part, 'edge')
     this.putBack(mp, size, part)
-    return piece.toString('latin1', 0, part)
+    return chunk.toString('latin1', 0, part)
   }
 
   /** @returns the available body data, owned; null if there is none, or the body is complete or malformed */

@@ -25,7 +25,7 @@ export interface BackendTarget {
 
 export class BackendTargets implements PacketService {
   /** Called for a backend that is dead or suspected to be. */
-  onTrouble: (place: BackendTarget) => void = () => {}
+  onTrouble: (target: BackendTarget) => void = () => {}
   onSilent: PacketService['onSilent'] = () => {}
   /** Requests whose client got a backend's answer, and those for which no backend had one. */
   readonly requests = { answered: 0, failed: 0 }
@@ -37,7 +37,7 @@ export class BackendTargets implements PacketService {
     const troubled: BackendTarget[] = []
     this.all = members.map(({ address, isDead, isDoubted, port, share, weight }) => {
       const known = before.find(each => each.address === address && each.port === port)
-      const place = known ?? {
+      const target = known ?? {
         address,
         port,
         weight: 0,
@@ -48,19 +48,19 @@ export class BackendTargets implements PacketService {
         unanswered: 0,
         turn,
       }
-      const isWorse = (isDead && !place.isDead) || (isDoubted && !place.isDoubted)
+      const isWorse = (isDead && !target.isDead) || (isDoubted && !target.isDoubted)
       // A backend that comes back does not make up for missed turns.
-      if (place.weight === 0) place.turn = Math.max(place.turn, turn)
-      Object.assign(place, { weight: weight * share, isDead, isDoubted })
-      if (isWorse) troubled.push(place)
-      return place
+      if (target.weight === 0) target.turn = Math.max(target.turn, turn)
+      Object.assign(target, { weight: weight * share, isDead, isDoubted })
+      if (isWorse) troubled.push(target)
+      return target
     })
-    for (const place of before) {
-      if (this.all.includes(place)) continue
-      Object.assign(place, { weight: 0, isDead: true })
-      troubled.push(place)
+    for (const target of before) {
+      if (this.all.includes(target)) continue
+      Object.assign(target, { weight: 0, isDead: true })
+      troubled.push(target)
     }
-    for (const place of troubled) this.onTrouble(place)
+    for (const target of troubled) this.onTrouble(target)
   }
 
   /**
@@ -69,14 +69,14 @@ export class BackendTargets implements PacketService {
    * @param may - false for a backend that was already tried
    * @returns null if no backend is left
    */
-  next(may: (place: BackendTarget) => boolean): BackendTarget | null {
+  next(may: (target: BackendTarget) => boolean): BackendTarget | null {
     let best: BackendTarget | null = null
     let least = Number.POSITIVE_INFINITY
-    for (const place of this.all) {
-      if (place.weight === 0 || !may(place)) continue
-      const load = place.busy / place.weight
-      if (load > least || (load === least && place.turn >= best!.turn)) continue
-      best = place
+    for (const target of this.all) {
+      if (target.weight === 0 || !may(target)) continue
+      const load = target.busy / target.weight
+      if (load > least || (load === least && target.turn >= best!.turn)) continue
+      best = target
       least = load
     }
     if (best !== null) best.turn += 1 / best.weight
@@ -84,13 +84,13 @@ export class BackendTargets implements PacketService {
   }
 
   /** Returns a backend that is not dead, even if it gets no new requests; null if there is none. */
-  living(may: (place: BackendTarget) => boolean): BackendTarget | null {
-    return this.all.find(place => !place.isDead && may(place)) ?? null
+  living(may: (target: BackendTarget) => boolean): BackendTarget | null {
+    return this.all.find(target => !target.isDead && may(target)) ?? null
   }
 
   /** Whether {@link next} would find a backend. */
-  hasNext(may: (place: BackendTarget) => boolean): boolean {
-    return this.all.some(place => place.weight > 0 && may(place))
+  hasNext(may: (target: BackendTarget) => boolean): boolean {
+    return this.all.some(target => target.weight > 0 && may(target))
   }
 
   describe(): PacketMemberView[] {

@@ -2,7 +2,7 @@
 import type { BackendTargets } from './places.ts'
 
 export interface RequestFront {
-  readonly places: BackendTargets
+  readonly targets: BackendTargets
   /** Starts listening on the virtual address. @throws StackError */
   listen(): void
   /** @param keepsAddress - whether TCP can still deliver complete answers */

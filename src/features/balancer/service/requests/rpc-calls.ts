@@ -36,7 +36,7 @@ import type { BackendTarget } from './places.ts'
 export interface ForwardedCall {
   readonly xid: number
   /** The server incarnation that holds the call's session; null without a session. */
-  readonly life: string | null
+  readonly incarnation: string | null
   /** Whether it may go to another backend even though one may have run it. */
   readonly isIdempotent: boolean
   /** The record kept for retries; null if the call must not be retried, or is too large to keep. */
@@ -96,13 +96,13 @@ export class RpcReader {
   }
 
   /** The server incarnation that holds the session of {@link call}; null without a session. */
-  get life(): string | null {
-    return lifeOf(this.call.credentials)
+  get incarnation(): string | null {
+    return incarnationOf(this.call.credentials)
   }
 
   /** The server incarnation that granted a session in {@link reply}; null if none was granted. */
-  get newLife(): string | null {
-    return this.reply.reply === MSG_ACCEPTED ? lifeOf(this.reply.verifier) : null
+  get newIncarnation(): string | null {
+    return this.reply.reply === MSG_ACCEPTED ? incarnationOf(this.reply.verifier) : null
   }
 
   /** Whether the backend of {@link reply} does not know the session, and has not run the call. */
@@ -142,7 +142,7 @@ export class RpcReader {
   }
 }
 
-function lifeOf({ body, flavor }: OpaqueAuth): string | null {
+function incarnationOf({ body, flavor }: OpaqueAuth): string | null {
   const handle = flavor === AUTH_SHORT ? readSessionHandle(body) : null
   return handle === null ? null : `${handle.serverBootHigh}.${handle.serverBootLow}`
 }

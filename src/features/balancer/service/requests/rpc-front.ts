@@ -10,7 +10,7 @@ import { RpcReader } from './rpc-calls.ts'
 import { type RpcFarm, RpcFrontSession } from './rpc-session.ts'
 
 /** Maximum number of server incarnations whose backend is remembered. For others, the backends are tried in turn. */
-const LIVES_MAX = 4_096
+const INCARNATIONS_MAX = 4_096
 
 /** @param idempotent - numbers of procedures that may run twice */
 export function rpcFront(
@@ -18,29 +18,29 @@ export function rpcFront(
   options: FrontOptions,
   idempotent: readonly number[],
 ): RequestFront {
-  const places = new BackendTargets()
-  const lives = new BoundedMap<string, BackendTarget>(LIVES_MAX)
+  const targets = new BackendTargets()
+  const incarnations = new BoundedMap<string, BackendTarget>(INCARNATIONS_MAX)
   const farm: RpcFarm = {
     host,
-    places,
-    lives,
+    targets,
+    lives: incarnations,
     idempotent: new Set(idempotent),
     access: new ServerAccess(host, {}),
     reader: new RpcReader(host.runtime.arena),
     get now() {
       return front.now
     },
-    learn: (life, place) => lives.set(life, place),
+    learn: (life, target) => incarnations.set(life, target),
     ended: session => front.sessions.delete(session),
   }
   const front: Front<RpcFrontSession> = new Front(
     host,
-    places,
+    targets,
     { ...options, hasOwnTls: true },
     client => new RpcFrontSession(farm, client),
   )
-  places.onTrouble = place => {
-    for (const session of [...front.sessions]) session.troubled(place)
+  targets.onTrouble = target => {
+    for (const session of [...front.sessions]) session.troubled(target)
   }
-  return { places, listen: () => front.listen(), stop: keepsAddress => front.stop(keepsAddress) }
+  return { targets, listen: () => front.listen(), stop: keepsAddress => front.stop(keepsAddress) }
 }

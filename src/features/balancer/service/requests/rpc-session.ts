@@ -42,7 +42,7 @@ const NULL_PROCEDURE = 0
 /** State shared by the sessions of one farm. */
 export interface RpcFarm {
   readonly host: SocketHost
-  readonly places: BackendTargets
+  readonly targets: BackendTargets
   readonly reader: RpcReader
   readonly access: ServerAccess
   /** Maps each server incarnation to the backend that holds its sessions. */
@@ -50,7 +50,7 @@ export interface RpcFarm {
   readonly idempotent: ReadonlySet<number>
   /** Current time, in ms. */
   readonly now: number
-  learn(life: string, place: BackendTarget): void
+  learn(life: string, target: BackendTarget): void
   ended(session: RpcFrontSession): void
 }
 
@@ -105,7 +105,7 @@ export class RpcFrontSession implements FrontSession {
       // A certificate was renewed: let the connection's calls finish, then replace it.
       if (upstream.calls.size > 0) can = false
       else {
-        this.upstreams.delete(upstream.place)
+        this.upstreams.delete(upstream.target)
         upstream.close()
       }
     }
@@ -121,11 +121,11 @@ export class RpcFrontSession implements FrontSession {
     if (reader.call.program === CLIENTS_PROGRAM) return this.takeClients(mp)
     if (!this.admits()) return freemsg(mp)
     const { procedure, xid } = reader.call
-    const { life } = reader
+    const { incarnation: life } = reader
     const isIdempotent = life === null && (procedure === NULL_PROCEDURE || idempotent.has(procedure))
     // Keep even a non-idempotent call: if the backend never connects, the call has not run and may go to another.
     const record = messageBytes(mp) <= HELD_BYTES_MAX ? dupmsg(mp) : null
-    this.send({ xid, life, isIdempotent, record, repeats: 0, tried: [] }, mp)
+    this.send({ xid, incarnation: life, isIdempotent, record, repeats: 0, tried: [] }, mp)
   }
 
   /** @param mp - consumed */
@@ -161,28 +161,28 @@ export class RpcFrontSession implements FrontSession {
 
   /** @param mp - consumed */
   private send(call: ForwardedCall, mp: Mblk): void {
-    const place = call.tried.length < TRIES_MAX || call.life !== null ? this.placeOf(call) : null
-    const upstream = place === null ? null : this.upstreamOf(place, call.xid)
+    const target = call.tried.length < TRIES_MAX || call.incarnation !== null ? this.targetOf(call) : null
+    const upstream = target === null ? null : this.upstreamOf(target, call.xid)
     if (upstream === null) {
       freemsg(mp)
       return this.refuse(call)
     }
     upstream.send(call, mp, this.farm.now)
-    if (upstream.wasOpen && !call.isIdempotent && call.life === null) freeRecord(call)
+    if (upstream.wasOpen && !call.isIdempotent && call.incarnation === null) freeRecord(call)
   }
 
-  private placeOf({ life, tried }: ForwardedCall): BackendTarget | null {
-    const { lives, places } = this.farm
-    const known = life === null ? undefined : lives.get(life)
+  private targetOf({ incarnation: life, tried }: ForwardedCall): BackendTarget | null {
+    const { lives: incarnations, targets } = this.farm
+    const known = life === null ? undefined : incarnations.get(life)
     if (known !== undefined) return known.isDead || tried.includes(known) ? null : known
     // Trying any live backend is safe: one that does not know the session rejects the call without running it.
-    if (life !== null) return places.living(each => !tried.includes(each))
+    if (life !== null) return targets.living(each => !tried.includes(each))
     const isFull = this.upstreams.size >= UPSTREAMS_MAX
-    return places.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
+    return targets.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
   }
 
-  private upstreamOf(place: BackendTarget, xid: number): RpcUpstream | null {
-    const known = this.upstreams.get(place)
+  private upstreamOf(target: BackendTarget, xid: number): RpcUpstream | null {
+    const known = this.upstreams.get(target)
     if (known !== undefined) return known
     let naming: Mblk | null = null
     try {
@@ -190,13 +190,13 @@ export class RpcFrontSession implements FrontSession {
       naming = this.farm.reader.clientsCall(xid ^ 0x8000_0000, this.clients)
       const made = new RpcUpstream(
         this.farm.host,
-        place,
+        target,
         this.ends,
         () => this.move(),
         one => this.lost(one),
       )
       made.begin(naming)
-      this.upstreams.set(place, made)
+      this.upstreams.set(target, made)
       return made
     } catch {
       if (naming !== null) freemsg(naming)
@@ -206,11 +206,13 @@ export class RpcFrontSession implements FrontSession {
 
   /** Refuses a call that is not pending at any backend and has not run. */
   private refuse(call: ForwardedCall): void {
-    const { places, reader } = this.farm
-    places.requests.failed++
+    const { targets, reader } = this.farm
+    targets.requests.failed++
     freeRecord(call)
     try {
-      this.sendToClient(call.life === null ? reader.noBackendReply(call.xid) : reader.sessionIsGone(call.xid))
+      this.sendToClient(
+        call.incarnation === null ? reader.noBackendReply(call.xid) : reader.sessionIsGone(call.xid),
+      )
     } catch {
       this.leave()
     }
@@ -236,23 +238,23 @@ export class RpcFrontSession implements FrontSession {
     upstream.forget(call)
     upstream.askedAt = farm.now
     upstream.wasReported = false
-    const { place } = upstream
-    const { newLife } = reader
-    if (newLife !== null) farm.learn(newLife, place)
-    if (call.life !== null && !farm.lives.has(call.life)) {
-      if (!reader.isStranger) farm.learn(call.life, place)
-      else if (this.askAnother(call, place)) return freemsg(mp)
+    const { target } = upstream
+    const { newIncarnation } = reader
+    if (newIncarnation !== null) farm.learn(newIncarnation, target)
+    if (call.incarnation !== null && !farm.lives.has(call.incarnation)) {
+      if (!reader.isStranger) farm.learn(call.incarnation, target)
+      else if (this.askAnother(call, target)) return freemsg(mp)
     }
-    place.answered++
-    farm.places.requests.answered++
+    target.answered++
+    farm.targets.requests.answered++
     freeRecord(call)
     this.sendToClient(mp)
   }
 
   /** @returns false if there is no other backend */
-  private askAnother(call: ForwardedCall, place: BackendTarget): boolean {
-    call.tried.push(place)
-    const mp = call.record === null || this.placeOf(call) === null ? null : dupmsg(call.record)
+  private askAnother(call: ForwardedCall, target: BackendTarget): boolean {
+    call.tried.push(target)
+    const mp = call.record === null || this.targetOf(call) === null ? null : dupmsg(call.record)
     if (mp !== null) this.send(call, mp)
     return mp !== null
   }
@@ -286,32 +288,32 @@ export class RpcFrontSession implements FrontSession {
   // ---- trouble
 
   private lost(upstream: RpcUpstream): void {
-    const { place, wasOpen } = upstream
-    this.upstreams.delete(place)
+    const { target, wasOpen } = upstream
+    this.upstreams.delete(target)
     const calls = [...upstream.calls.values()]
     for (const call of calls) upstream.forget(call)
     upstream.close()
-    if (!wasOpen) this.farm.places.onSilent(place.address, place.port)
-    for (const call of calls) this.again(call, place, wasOpen)
+    if (!wasOpen) this.farm.targets.onSilent(target.address, target.port)
+    for (const call of calls) this.again(call, target, wasOpen)
     this.move()
   }
 
   /** Handles a call that a backend will not answer, retrying it if possible. */
-  private again(call: ForwardedCall, place: BackendTarget, mayHaveRun: boolean): void {
-    place.unanswered++
-    const isSameServer = call.life !== null && !place.isDead && call.repeats++ < TRIES_MAX
+  private again(call: ForwardedCall, target: BackendTarget, mayHaveRun: boolean): void {
+    target.unanswered++
+    const isSameServer = call.incarnation !== null && !target.isDead && call.repeats++ < TRIES_MAX
     const mp = call.record === null ? null : dupmsg(call.record)
     if (isSameServer && mp !== null) {
       // Retry on the same server: it holds the session and knows whether it ran the call.
-      const upstream = this.upstreamOf(place, call.xid)
+      const upstream = this.upstreamOf(target, call.xid)
       if (upstream !== null) return upstream.send(call, mp, this.farm.now)
     }
-    if (mp !== null && call.life === null && (call.isIdempotent || !mayHaveRun)) {
-      call.tried.push(place)
+    if (mp !== null && call.incarnation === null && (call.isIdempotent || !mayHaveRun)) {
+      call.tried.push(target)
       return this.send(call, mp)
     }
     if (mp !== null) freemsg(mp)
-    this.farm.places.requests.failed++
+    this.farm.targets.requests.failed++
     freeRecord(call)
     this.leave()
   }
@@ -325,14 +327,14 @@ export class RpcFrontSession implements FrontSession {
   }
 
   /** Called when a backend is dead, or did not answer another client. */
-  troubled(place: BackendTarget): void {
-    const upstream = this.upstreams.get(place)
+  troubled(target: BackendTarget): void {
+    const upstream = this.upstreams.get(target)
     if (upstream === undefined) return
-    if (place.isDead || !upstream.wasOpen) return this.lost(upstream)
+    if (target.isDead || !upstream.wasOpen) return this.lost(upstream)
     for (const call of [...upstream.calls.values()]) {
-      if (!call.isIdempotent || !this.farm.places.hasNext(each => each !== place)) continue
+      if (!call.isIdempotent || !this.farm.targets.hasNext(each => each !== target)) continue
       upstream.forget(call)
-      this.again(call, place, true)
+      this.again(call, target, true)
     }
   }
 
@@ -341,7 +343,7 @@ export class RpcFrontSession implements FrontSession {
     for (const upstream of this.upstreams.values()) {
       if (upstream.calls.size === 0 || upstream.wasReported || now - upstream.askedAt <= SILENT_MS) continue
       upstream.wasReported = true
-      this.farm.places.onSilent(upstream.place.address, upstream.place.port)
+      this.farm.targets.onSilent(upstream.target.address, upstream.target.port)
     }
   }
 

@@ -9,7 +9,7 @@ import { type BackendTarget, backendPort } from './places.ts'
 import { type ForwardedCall, freeRecord } from './rpc-calls.ts'
 
 export class RpcUpstream {
-  readonly place: BackendTarget
+  readonly target: BackendTarget
   readonly channel: StreamChannel
   /** Pending calls, by the client's xid. */
   readonly calls = new Map<number, ForwardedCall>()
@@ -26,18 +26,19 @@ export class RpcUpstream {
   /** @throws StackError as `TcpConnection.connect` */
   constructor(
     host: SocketHost,
-    place: BackendTarget,
+    target: BackendTarget,
     client: SocketEnds,
     move: () => void,
     lost: (one: RpcUpstream) => void,
   ) {
-    this.place = place
-    const backend = { address: place.address, port: backendPort(place, client.local.port) }
+    this.target = target
+    const backend = { address: target.address, port: backendPort(target, client.local.port) }
     this.channel = StreamChannel.connect(forOtherSystems(host), backend, {}, { isForwarded: true })
     this.channel.onReadable = this.channel.onWritable = move
     this.channel.onOpen = () => {
       this.wasOpen = true
-      for (const call of this.calls.values()) if (!call.isIdempotent && call.life === null) freeRecord(call)
+      for (const call of this.calls.values())
+        if (!call.isIdempotent && call.incarnation === null) freeRecord(call)
     }
     this.channel.onClosed = () => lost(this)
   }
@@ -50,7 +51,7 @@ export class RpcUpstream {
   /** Sends a call. Use only after {@link flush} returned true. @param mp - consumed */
   send(call: ForwardedCall, mp: Mblk, now: number): void {
     if (this.calls.size === 0) this.askedAt = now
-    this.place.busy++
+    this.target.busy++
     this.calls.set(call.xid, call)
     this.waiting = mp
     this.flush()
@@ -87,7 +88,7 @@ export class RpcUpstream {
 
   /** Removes a call from the pending calls. */
   forget(call: ForwardedCall): void {
-    if (this.calls.delete(call.xid)) this.place.busy--
+    if (this.calls.delete(call.xid)) this.target.busy--
   }
 
   close(): void {

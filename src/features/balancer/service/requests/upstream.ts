@@ -30,7 +30,7 @@ export interface UpstreamUser {
 }
 
 export class Upstream {
-  readonly place: BackendTarget
+  readonly target: BackendTarget
   readonly port: number
   readonly tcp: TcpConnection
   readonly seal: Seal | null
@@ -46,17 +46,17 @@ export class Upstream {
   /** @throws StackError as `TcpConnection.connect` */
   constructor(
     runtime: Runtime,
-    place: BackendTarget,
+    target: BackendTarget,
     client: SocketEnds,
     onUnused: (upstream: Upstream) => void,
   ) {
     const { port } = client.local
-    this.place = place
+    this.target = target
     this.port = port
-    const { address } = place
+    const { address } = target
     this.tcp = TcpConnection.connect(runtime, {
       address,
-      port: backendPort(place, port),
+      port: backendPort(target, port),
       settings: { noDelay: true },
     })
     this.seal = sealOrAbort(this.tcp, { address }, ['http/1.1', FORWARDED_PROTOCOL])
@@ -97,8 +97,8 @@ export class Upstreams {
   }
 
   /** @param isNew - require a connection that has not served a request @throws StackError as `TcpConnection.connect` */
-  take(place: BackendTarget, client: SocketEnds, isNew: boolean, user: UpstreamUser): Upstream {
-    const waiting = this.idle.get(place) ?? []
+  take(target: BackendTarget, client: SocketEnds, isNew: boolean, user: UpstreamUser): Upstream {
+    const waiting = this.idle.get(target) ?? []
     // Reuse the most recent connection: it is the warmest, and surplus ones can then expire.
     const at = isNew
       ? -1
@@ -106,24 +106,24 @@ export class Upstreams {
     const upstream =
       at >= 0
         ? waiting.splice(at, 1)[0]!
-        : new Upstream(this.runtime, place, client, unused => this.forget(unused))
+        : new Upstream(this.runtime, target, client, unused => this.forget(unused))
     upstream.user = user
     return upstream
   }
 
   /** Returns a connection to the pool after its request. */
   giveBack(upstream: Upstream): void {
-    const { place } = upstream
-    const waiting = this.idle.get(place) ?? []
+    const { target } = upstream
+    const waiting = this.idle.get(target) ?? []
     // Extra bytes after the response must not be taken for the response to the next request.
     const more = upstream.inlet.rest()
     if (more !== null) freemsg(more)
-    if (more !== null || waiting.length >= IDLE_MAX || place.isDead) return upstream.abort()
+    if (more !== null || waiting.length >= IDLE_MAX || target.isDead) return upstream.abort()
     upstream.user = null
     upstream.isUsed = true
     upstream.idleSince = this.now
     waiting.push(upstream)
-    this.idle.set(place, waiting)
+    this.idle.set(target, waiting)
     upstream.inlet.listen()
     if (!this.cleaning.armed) this.armCleaning()
   }
@@ -135,10 +135,10 @@ export class Upstreams {
 
   /** Drops an idle connection that ended or sent unsolicited data. */
   private forget(upstream: Upstream): void {
-    const waiting = this.idle.get(upstream.place) ?? []
+    const waiting = this.idle.get(upstream.target) ?? []
     const at = waiting.indexOf(upstream)
     if (at >= 0) waiting.splice(at, 1)
-    if (waiting.length === 0) this.idle.delete(upstream.place)
+    if (waiting.length === 0) this.idle.delete(upstream.target)
     upstream.abort()
   }
 
@@ -149,11 +149,11 @@ export class Upstreams {
     if (this.idle.size > 0) this.armCleaning()
   }
 
-  /** Closes all idle connections, or only those of `place` if given. */
-  close(place?: BackendTarget): void {
+  /** Closes all idle connections, or only those of `target` if given. */
+  close(target?: BackendTarget): void {
     for (const waiting of [...this.idle.values()])
       for (const upstream of [...waiting])
-        if (place === undefined || upstream.place === place) this.forget(upstream)
+        if (target === undefined || upstream.target === target) this.forget(upstream)
     if (this.idle.size === 0) this.runtime.timers.cancel(this.cleaning)
   }
 }

@@ -98,9 +98,9 @@ describe('putnext config', () => {
     ['why n2 forwarding', 0, 'its default applies: false\n'],
     ['undo 1', null, 'config undo --change 1'],
   ])('explains: config %s', async (line, code, text) => {
-    const said = await run(`config ${line}`)
-    expect(said.stdout + said.stderr).toContain(text)
-    expect(said.code === 0).toBe(code === 0)
+    const messages = await run(`config ${line}`)
+    expect(messages.stdout + messages.stderr).toContain(text)
+    expect(messages.code === 0).toBe(code === 0)
   })
 
   it('names the services that a change restarts', async () => {
@@ -157,10 +157,21 @@ describe('putnext config', () => {
     expect(made).toContain('applied by 2 nodes')
 
     const shown = await output(`config history --json --change ${/as change (\d+)/.exec(made)![1]}`)
-    const { summary, message, edits, asker, approval }: PastChange =
-      JSON.parse(shown).result.changes[0].record
+    const {
+      summary,
+      message,
+      edits,
+      asker: requester,
+      approval,
+    }: PastChange = JSON.parse(shown).result.changes[0].record
     const { lines, proposedMs: atMs, approver } = approval!
-    const content = canonicalText({ kind: 'config', change: { summary, message, edits }, lines, asker, atMs })
+    const content = canonicalText({
+      kind: 'config',
+      change: { summary, message, edits },
+      lines,
+      asker: requester,
+      atMs,
+    })
     const request = JSON.stringify({ id: createHash('sha256').update(content).digest('hex') })
     const { chain, signature } = approver.request!
     const certificate = new X509Certificate(Buffer.from(chain[0]!, 'base64'))

@@ -35,8 +35,8 @@ it('upgrade start, status, approve, undo, stop and history', async () => {
       signal,
     })
   async function expectLine(line: string, code: number, text: RegExp, user?: string): Promise<string> {
-    const { stdout, stderr, ...said } = await run(line, user)
-    expect({ code: said.code, text: stdout + stderr }, line).toEqual({
+    const { stdout, stderr, ...messages } = await run(line, user)
+    expect({ code: messages.code, text: stdout + stderr }, line).toEqual({
       code,
       text: expect.stringMatching(text),
     })

@@ -11,7 +11,7 @@ export async function runUpgrades(
   kind: 'bad' | 'good',
   seeds: SeedList,
 ): Promise<number> {
-  const options = { nodes: args.number('nodes') ?? 100, say: (text: string) => out.detail(text) }
+  const options = { nodes: args.number('nodes') ?? 100, log: (text: string) => out.detail(text) }
   let [runs, failed] = [0, 0]
   const features = await host.features()
   for (const seed of seeds) {

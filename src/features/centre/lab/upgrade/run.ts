@@ -14,7 +14,7 @@ export interface UpgradeRunOptions {
   /** Number of nodes, with three members of the store and two centres. */
   readonly nodes: number
   /** Called with one line of text for each event. */
-  readonly say?: (text: string) => void
+  readonly log?: (text: string) => void
 }
 
 export interface UpgradeRunResult {
@@ -137,7 +137,7 @@ export async function runUpgrade(
   options: UpgradeRunOptions,
 ): Promise<UpgradeRunResult> {
   const flaw = kind === 'good' ? null : SHOP_FLAWS[seed % SHOP_FLAWS.length]!
-  const site = await UpgradeSite.open(features, options.nodes, seed, options.say ?? (() => {}))
+  const site = await UpgradeSite.open(features, options.nodes, seed, options.log ?? (() => {}))
   const [version, faultsMs] = flaw === null ? [NEW, DEATHS_MS + DEAD_MS] : [OLD, FAULTS_MS]
   const passing = flaw === null ? deathsOfCentres(seed) : faultsFor(site, seed)
   const faults = [...passing, ...lastingFaults(site, seed, faultsMs)]

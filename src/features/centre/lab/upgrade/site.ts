@@ -6,7 +6,7 @@
 import type { Survivor } from '../../../../distributed/campaign/recovery.ts'
 import { RpcClient } from '../../../../distributed/rpc/client/client.ts'
 import { foundGroup } from '../../../../distributed/store/client/group.ts'
-import { type WayToStore, wayToStore } from '../../../../distributed/store/client/remote.ts'
+import { connectToStore, type StoreConnection } from '../../../../distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { publicKeyWord, type SigningKey } from '../../../../distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
@@ -86,9 +86,9 @@ export class UpgradeSite {
   private readonly key: SigningKey
   /** The client of each shop, by the name of its node. */
   private readonly clients = new Map<string, RpcClient>()
-  private store: WayToStore | null = null
+  private store: StoreConnection | null = null
   private readonly crashing = new Set<string>()
-  private readonly say: (text: string) => void
+  private readonly log: (text: string) => void
   private isCalling = true
 
   private constructor(
@@ -96,13 +96,13 @@ export class UpgradeSite {
     count: number,
     seed: number,
     key: SigningKey,
-    say: (text: string) => void,
+    log: (text: string) => void,
   ) {
     this.key = key
     const others = Array.from({ length: count - MEMBERS.length - CENTRES.length }, (_, at) => at + 1)
     this.names = [...MEMBERS, ...CENTRES, ...others.map(number => `n${String(number).padStart(3, '0')}`)]
     this.topology = siteLab(features, this.names, seed, this.key)
-    this.say = say
+    this.log = log
     this.world = new World(features, { seed, onEvent: (name, event) => this.note(name, event) })
   }
 
@@ -111,22 +111,22 @@ export class UpgradeSite {
     features: Features,
     count: number,
     seed: number,
-    say: (text: string) => void,
+    log: (text: string) => void,
   ): Promise<UpgradeSite> {
     if (installed?.count !== count)
       installed = await new UpgradeSite(features, count, 0, newSigningKey(), () => {}).install()
-    const site = new UpgradeSite(features, count, seed, installed.key, say)
+    const site = new UpgradeSite(features, count, seed, installed.key, log)
     for (const [name, platter] of installed.disks) site.world.machine(name).disk.platter.restore(platter)
     await site.boot()
     await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
     const address = site.addressOf(MEMBERS[0]!)
-    site.store = await site.world.until(wayToStore(site.world.node(DESK), { address }))
+    site.store = await site.world.until(connectToStore(site.world.node(DESK), { address }))
     return site
   }
 
   private async boot(): Promise<void> {
-    const { world, topology, names, say } = this
-    this.simulation = await Simulation.start(world.features, topology, { world, say, isSilent: true })
+    const { world, topology, names, log } = this
+    this.simulation = await Simulation.start(world.features, topology, { world, say: log, isSilent: true })
     for (const [at, name] of names.entries())
       await this.keepCalling(name, (at * CALL_MS) / names.length, at < BUSY_NODES ? CALL_MS : QUIET_CALL_MS)
   }
@@ -152,7 +152,7 @@ export class UpgradeSite {
   }
 
   private note(node: string, { name, text }: NodeEvent): void {
-    this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${node}: ${name}: ${text}`)
+    this.log(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${node}: ${name}: ${text}`)
     if (name === 'shop.starts' && text === NEW) this.touched.add(node)
     if (name === 'shop.crashes') this.crashing.add(node)
   }

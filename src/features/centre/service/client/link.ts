@@ -16,7 +16,7 @@ import { bodyOfReply } from '../protocol/replies.ts'
 import { CENTRE_PORT, GRACE_MS, HOLD_MS, NODES_RULE } from '../protocol/settings.ts'
 
 /** Longest time for a piece of a package, in ms. It may wait in the centre's queue, and cross a slow link. */
-const PIECE_MS = 60_000
+const CHUNK_TIMEOUT_MS = 60_000
 /** Most centres that one call tries, with those that standby centres name. */
 const ATTEMPTS_MAX = 32
 
@@ -26,7 +26,7 @@ interface Endpoint {
 }
 
 /** An IPv6 address needs brackets to carry a port. */
-function placeOf(text: string): Endpoint {
+function parseEndpoint(text: string): Endpoint {
   const [address = text, port = CENTRE_PORT] = splitHostPort(text)
   return { address, port: Number(port) }
 }
@@ -47,25 +47,25 @@ export const openCentreLink = (
   host: SocketHost,
   addresses: readonly string[],
   stores: UsedStores = new UsedStores(),
-): CentreLink => new RemoteCentre(features, host, addresses.map(placeOf), stores)
+): CentreLink => new RemoteCentre(features, host, addresses.map(parseEndpoint), stores)
 
 class RemoteCentre implements CentreLink {
   private readonly features: Features
   private readonly host: SocketHost
   private readonly stores: UsedStores
   /** A centre that fails goes to the end. */
-  private places: readonly Endpoint[]
-  private current: { readonly place: Endpoint; readonly client: Promise<RpcClient> } | null = null
+  private endpoints: readonly Endpoint[]
+  private current: { readonly endpoint: Endpoint; readonly client: Promise<RpcClient> } | null = null
   private own: NodeFile = {}
   /** The own file that the current centre has accepted. */
   private sentOwn: NodeFile | null = null
   private isClosed = false
 
-  constructor(features: Features, host: SocketHost, places: readonly Endpoint[], stores: UsedStores) {
+  constructor(features: Features, host: SocketHost, endpoints: readonly Endpoint[], stores: UsedStores) {
     this.features = features
     this.stores = stores
     this.host = host
-    this.places = places
+    this.endpoints = endpoints
   }
 
   async follow(report: Report, signal: AbortSignal): Promise<Assignment | null> {
@@ -89,22 +89,22 @@ class RemoteCentre implements CentreLink {
   }
 
   async fetch({ name, digest, bytes }: Release, signal: AbortSignal): Promise<Uint8Array> {
-    const pieces: Uint8Array[] = []
+    const chunks: Uint8Array[] = []
     for (let offset = 0; offset < bytes;) {
       const reply = await this.call(
         centreV1Procedures.fetch,
         () => ({ digest, offset, bytes }),
         signal,
-        PIECE_MS,
+        CHUNK_TIMEOUT_MS,
       )
       if (reply.outcome === CentreOutcome.QUEUED) continue
-      const piece = bodyOfReply(reply)
-      offset += piece.length
-      if (piece.length === 0 || offset > bytes)
+      const chunk = bodyOfReply(reply)
+      offset += chunk.length
+      if (chunk.length === 0 || offset > bytes)
         throw new StackError('ERR_DAMAGED', `the centre's copy of ${name} does not have ${bytes} bytes`)
-      pieces.push(piece)
+      chunks.push(chunk)
     }
-    return Buffer.concat(pieces)
+    return Buffer.concat(chunks)
   }
 
   close(): void {
@@ -122,15 +122,15 @@ class RemoteCentre implements CentreLink {
   ): Promise<CentreReply> {
     const tried: Endpoint[] = []
     const failures: StackError[] = []
-    let named = this.current?.place ?? null
+    let named = this.current?.endpoint ?? null
     let successor: bigint | null = null
     while (tried.length < ATTEMPTS_MAX) {
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the link to the centre is closed')
-      const place = [named ?? [], this.places].flat().find(one => !tried.some(old => isSame(old, one)))
-      if (place === undefined) break
-      tried.push(place)
-      const at = `${place.address} port ${place.port}`
-      const client = this.connect(place)
+      const endpoint = [named ?? [], this.endpoints].flat().find(one => !tried.some(old => isSame(old, one)))
+      if (endpoint === undefined) break
+      tried.push(endpoint)
+      const at = `${endpoint.address} port ${endpoint.port}`
+      const client = this.connect(endpoint)
       try {
         const send = async () => (await client).call(procedure, argument(), { signal, timeoutMs })
         const isFirst = this.stores.current === null
@@ -156,27 +156,29 @@ class RemoteCentre implements CentreLink {
       }
       // A call beside this one may have found the next centre already.
       if (this.current?.client === client) this.disconnect()
-      else named = this.current?.place ?? named
-      this.places = this.places.toSorted((a, b) => Number(isSame(a, place)) - Number(isSame(b, place)))
+      else named = this.current?.endpoint ?? named
+      this.endpoints = this.endpoints.toSorted(
+        (a, b) => Number(isSame(a, endpoint)) - Number(isSame(b, endpoint)),
+      )
     }
     if (successor === null || !mayMove) throw noCentre(failures)
     this.stores.use(successor)
     return this.call(procedure, argument, signal, timeoutMs, false)
   }
 
-  private connect(place: Endpoint): Promise<RpcClient> {
-    if (this.current !== null && isSame(this.current.place, place)) return this.current.client
+  private connect(endpoint: Endpoint): Promise<RpcClient> {
+    if (this.current !== null && isSame(this.current.endpoint, endpoint)) return this.current.client
     this.disconnect()
     const client = RpcClient.connect(this.host, {
-      address: place.address,
-      port: place.port,
+      address: endpoint.address,
+      port: endpoint.port,
       transport: 'tcp',
       serverRule: NODES_RULE,
       lazy: true,
       persistent: false,
       timeoutMs: GRACE_MS,
     })
-    this.current = { place, client }
+    this.current = { endpoint, client }
     return client
   }
 

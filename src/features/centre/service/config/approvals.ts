@@ -14,7 +14,7 @@ const PREFIX = 'centre/proposal/'
 /** Most open proposals. A further one is refused. */
 const PROPOSALS_MAX = 32
 /** Time after which a proposal can no longer be approved, in ms. */
-const PROPOSAL_LIFE_MS = 24 * 3_600_000
+const PROPOSAL_TTL_MS = 24 * 3_600_000
 /** Share of the known nodes from which a change needs approval, in percent. */
 const WIDE_PERCENT = 80
 /** Number of digits of an id that people see, and have to type at least. */
@@ -72,7 +72,7 @@ export class Approvals {
 
   /** The proposals that can still be approved, the oldest first. */
   get waiting(): ChangeProposal[] {
-    const oldestMs = this.context.host.runtime.wallMs() - PROPOSAL_LIFE_MS
+    const oldestMs = this.context.host.runtime.wallMs() - PROPOSAL_TTL_MS
     return [...this.proposals.values()].filter(({ atMs }) => atMs > oldestMs).sort((a, b) => a.atMs - b.atMs)
   }
 
@@ -84,11 +84,11 @@ export class Approvals {
   /** Stores a proposal, unless the asker has made the same one already. @throws StackError `ERR_ACCESS`, `ERR_BUSY` */
   async propose(
     { kind, change, lines }: Pick<ChangeProposal, 'kind' | 'change' | 'lines'>,
-    asker: AuditAsker,
+    requester: AuditAsker,
   ): Promise<ChangeProposal> {
-    this.requirePerson(asker, 'propose')
+    this.requirePerson(requester, 'propose')
     const { waiting } = this
-    const text = canonicalText([kind, change, asker.by])
+    const text = canonicalText([kind, change, requester.by])
     const same = waiting.find(one => canonicalText([one.kind, one.change, one.asker.by]) === text)
     if (same !== undefined) return same
     if (waiting.length >= PROPOSALS_MAX)
@@ -96,7 +96,13 @@ export class Approvals {
         hint: 'approve some, or end them with "putnext config reject ID"',
       })
     for (const old of [...this.proposals.values()]) if (!waiting.includes(old)) await this.remove(old.id)
-    const content = { kind, change, lines, asker, atMs: Math.floor(this.context.host.runtime.wallMs()) }
+    const content = {
+      kind,
+      change,
+      lines,
+      asker: requester,
+      atMs: Math.floor(this.context.host.runtime.wallMs()),
+    }
     const proposal = { id: createHash('sha256').update(canonicalText(content)).digest('hex'), ...content }
     await this.context.store.put(PREFIX + proposal.id, recordText(proposal))
     this.proposals.set(proposal.id, proposal)

@@ -80,9 +80,9 @@ export function editLines(features: Features, edits: readonly TreeEdit[]): strin
     const { path, before, after } = shownEdit(features, edit)
     const [section, name, ...rest] = path
     const key = keyText(rest[0] === 'values' ? rest.slice(1) : rest)
-    const place =
+    const location =
       name === undefined ? section : `${targetText([section as ConfigTarget[0], name])}  ${key}`.trimEnd()
-    return `${place}: ${valueText(before)} -> ${valueText(after)}`
+    return `${location}: ${valueText(before)} -> ${valueText(after)}`
   })
   return edits.length > LINES_MAX ? [...lines, `and ${edits.length - LINES_MAX} more`] : lines
 }

@@ -98,10 +98,10 @@ class CentreConfiguration implements ConfigPart {
     const add = (name: string, changes: boolean, run: CentreCommand['run']): void => {
       this.commands[`config.${name}`] = {
         changes,
-        run: (request, asker) => {
+        run: (request, requester) => {
           const { key } = requested(keySchema, request)
           if (key !== undefined) checkKey(key, this.checks)
-          return run(request, asker)
+          return run(request, requester)
         },
       }
     }
@@ -113,7 +113,7 @@ class CentreConfiguration implements ConfigPart {
         ...requested(optionsSchema, request),
       })
       add(`${name}.dry-run`, false, request => this.inTurn(() => this.check(plan(request))))
-      add(name, true, (request, asker) => this.inTurn(() => this.makeOrPropose(plan(request), asker)))
+      add(name, true, (request, requester) => this.inTurn(() => this.makeOrPropose(plan(request), requester)))
     }
     add('progress', false, request => ({
       nodes: requested(v.object({ nodes: v.array(v.string()) }), request).nodes.map(name =>
@@ -121,16 +121,16 @@ class CentreConfiguration implements ConfigPart {
       ),
     }))
     add('proposals', false, () => ({
-      proposals: approvals.waiting.map(({ id, kind, lines, asker, atMs }) => ({
+      proposals: approvals.waiting.map(({ id, kind, lines, asker: requester, atMs }) => ({
         id,
         kind,
         lines,
-        by: asker.by,
+        by: requester.by,
         atMs,
       })),
     }))
-    add('approve', true, async (request, asker) => ({
-      result: await approvals.approve(requested(idSchema, request).id, asker),
+    add('approve', true, async (request, requester) => ({
+      result: await approvals.approve(requested(idSchema, request).id, requester),
     }))
     add('reject', true, async request => ({
       id: (await approvals.reject(requested(idSchema, request).id)).id,
@@ -163,8 +163,8 @@ class CentreConfiguration implements ConfigPart {
       for (const label of ignoredLabels(this.view, node)) cached(claims, label, () => []).push(node.name)
     return [
       ...this.approvals.waiting.map(
-        ({ id, asker, lines }) =>
-          `${asker.by} waits for a second person (${lines[0]}): "putnext config approve ${shortId(id)}"`,
+        ({ id, asker: requester, lines }) =>
+          `${requester.by} waits for a second person (${lines[0]}): "putnext config approve ${shortId(id)}"`,
       ),
       ...[...claims].map(
         ([label, names]) =>
@@ -228,15 +228,15 @@ class CentreConfiguration implements ConfigPart {
     }
   }
 
-  private async makeOrPropose(change: ConfigChange, asker: AuditAsker): Promise<ChangeAnswer> {
+  private async makeOrPropose(change: ConfigChange, requester: AuditAsker): Promise<ChangeAnswer> {
     const answer = await this.check(change)
     if (answer.state === 'unchanged') return answer
-    if (!answer.needsApproval) return this.make(change, asker, answer)
+    if (!answer.needsApproval) return this.make(change, requester, answer)
     const reason = change.message === undefined ? '' : `: ${change.message}`
     const title = `${change.summary}, for ${reachedBy(answer).length} of ${answer.known} nodes${reason}`
     const proposal = await this.approvals.propose(
       { kind: PROPOSAL_KIND, change, lines: [title, ...answer.lines] },
-      asker,
+      requester,
     )
     return { ...answer, state: 'proposed', proposal: proposal.id }
   }
@@ -249,7 +249,7 @@ class CentreConfiguration implements ConfigPart {
 
   private async make(
     change: ConfigChange,
-    asker: AuditAsker,
+    requester: AuditAsker,
     answer: ChangeAnswer,
     by?: Approval,
   ): Promise<ChangeAnswer> {
@@ -260,7 +260,7 @@ class CentreConfiguration implements ConfigPart {
       ...change,
       number,
       atMs: Math.floor(context.host.runtime.wallMs()),
-      asker,
+      asker: requester,
       reached: reachedBy(answer).length,
     }
     const approval = by && {

@@ -65,10 +65,10 @@ function fileOf(view: ConfigView, text: string): NodeFile {
   return nodeFileOf(view.features, node.own, view.resolver.valuesOf(node))
 }
 
-const headOf = ({ number, atMs, asker, approval }: PastChange) => ({
+const headOf = ({ number, atMs, asker: requester, approval }: PastChange) => ({
   number,
   atMs,
-  by: asker.by,
+  by: requester.by,
   approvedBy: approval?.approver.by ?? null,
 })
 

@@ -73,7 +73,7 @@ export class Centre implements RunningService {
   private readonly server: RpcServer
   private readonly succession: Succession
   /** Null without `trust`. */
-  private signedAsker: ((call: CommandCall, caller: AuditAsker) => AuditAsker | null) | null = null
+  private signedRequester: ((call: CommandCall, caller: AuditAsker) => AuditAsker | null) | null = null
 
   static async start(options: CentreOptions, context: ServiceContext): Promise<Centre> {
     const own = context.cluster ? null : context.find(ownStore)
@@ -97,7 +97,7 @@ export class Centre implements RunningService {
     )
     try {
       if (centre.hasTrust)
-        centre.signedAsker = (await import('./signed-askers.ts')).signedAskers(context.host.runtime)
+        centre.signedRequester = (await import('./signed-askers.ts')).signedRequesters(context.host.runtime)
       await centre.listen(options.port, stackAddressOf(options))
     } catch (error) {
       await centre.close()
@@ -119,7 +119,7 @@ export class Centre implements RunningService {
       runtime: host.runtime,
       store,
       leaseMs: options.leaseMs,
-      place: () => ({ node: name, address: address(), port: options.port }),
+      activeCentre: () => ({ node: name, address: address(), port: options.port }),
       makeTerm: leased => {
         this.totals.terms++
         return new CentreTerm(context, leased, options, this.totals)
@@ -149,10 +149,10 @@ export class Centre implements RunningService {
           return term.table.follow(report, groups, call)
         })
       },
-      fetch: (piece, call) =>
+      fetch: (chunk, call) =>
         this.serve(call, term => {
           this.groupsOf(call)
-          return term.fetch(piece, call)
+          return term.fetch(chunk, call)
         }),
     })
     const forPeople = commandsV1Service({
@@ -229,7 +229,7 @@ export class Centre implements RunningService {
   }
 
   /** @throws StackError `ERR_ACCESS` for a caller who is neither a person nor a node, even if the rule admits it */
-  private askerOf({ principal: { identity }, peer }: RpcContext, user: string): AuditAsker {
+  private requesterOf({ principal: { identity }, peer }: RpcContext, user: string): AuditAsker {
     if (!this.hasTrust)
       return { by: /^[\w.@+-]+$/.test(user) ? `person:${user}` : peer.replace(/:\d+$/, ''), proof: 'address' }
     if (identity?.kind === 'person' || identity?.kind === 'node') return networkAsker(identity, peer)
@@ -245,12 +245,12 @@ export class Centre implements RunningService {
     isAudited: boolean,
   ): Promise<CentreReply> {
     const { name, user, request } = given
-    const vouched = this.askerOf(call, user)
+    const vouched = this.requesterOf(call, user)
     const command = term.command(name)
     if (command.changes && !isAudited) return { outcome: CentreOutcome.NEEDS_CHANGE }
-    const asker = this.signedAsker?.(given, vouched) ?? recordedAskers.get(given) ?? vouched
+    const requester = this.signedRequester?.(given, vouched) ?? recordedAskers.get(given) ?? vouched
     this.totals.commands++
-    return jsonReply(await command.run(parseJson(request, 'the request'), asker))
+    return jsonReply(await command.run(parseJson(request, 'the request'), requester))
   }
 
   async close(): Promise<void> {

@@ -31,7 +31,7 @@ interface Follower {
   readonly timer: Timer
   answer: ((reply: CentreReply) => void) | null
   /** The life before the current one. If it reports again, two nodes have this name. */
-  formerLife: number | null
+  formerIncarnation: number | null
   twinUntil: Instant | null
 }
 
@@ -96,21 +96,22 @@ export class NodeTable {
       throw new StackError('ERR_BUSY', `the centre knows ${this.nodesMax} nodes already`, {
         hint: 'raise services.centre.maxNodes, or remove old ones with "putnext centre forget"',
       })
-    const isSameLife = before?.report.life === report.life
-    if (own === undefined && !isSameLife) return { outcome: CentreOutcome.NEEDS_OWN }
+    const isSameIncarnation = before?.report.life === report.life
+    if (own === undefined && !isSameIncarnation) return { outcome: CentreOutcome.NEEDS_OWN }
     const isNew = before?.isPresent !== true
     // A life that is known only from the store has not called this centre, so it is no sign of a twin.
     const hasCalled = this.hasCalled(name)
     const follower = this.followerOf(name)
-    if (before !== undefined && hasCalled && !isSameLife) this.changeLife(follower, before, report)
+    if (before !== undefined && hasCalled && !isSameIncarnation)
+      this.changeIncarnation(follower, before, report)
     this.answer(follower, UNCHANGED)
     this.counters.reports++
     const file = own === undefined || JSON.stringify(own) === JSON.stringify(before?.own) ? before!.own : own
     const node = { name, groups, own: file, report, reportedMs: this.runtime.wallMs(), isPresent: true }
     this.arm(follower, HOLD_MS + GRACE_MS)
     this.set(node)
-    const news = this.newsFor(node)
-    if (news !== null) return news
+    const update = this.updateFor(node)
+    if (update !== null) return update
     if (isUrgent === true) return UNCHANGED
     call.stepAside()
     // Nodes that came together, as after a fail-over, must not go on reporting together.
@@ -132,15 +133,15 @@ export class NodeTable {
       if (follower.answer !== null) this.answer(follower, UNCHANGED)
       else this.set({ ...this.nodes.get(name)!, isPresent: false })
     })
-    const follower: Follower = { timer, answer: null, formerLife: null, twinUntil: null }
+    const follower: Follower = { timer, answer: null, formerIncarnation: null, twinUntil: null }
     this.followers.set(name, follower)
     return follower
   }
 
   /** The former life gets an error, so that it pauses if it is still alive. */
-  private changeLife(follower: Follower, before: KnownNode, { name, life }: Report): void {
-    if (follower.formerLife === life) follower.twinUntil = this.in(TWIN_MS)
-    follower.formerLife = before.report.life
+  private changeIncarnation(follower: Follower, before: KnownNode, { name, life }: Report): void {
+    if (follower.formerIncarnation === life) follower.twinUntil = this.in(TWIN_MS)
+    follower.formerIncarnation = before.report.life
     if (follower.answer === null) return
     const hint = 'give each node its own name'
     this.answer(
@@ -156,7 +157,7 @@ export class NodeTable {
   }
 
   /** @returns null if the node has seen its assignment */
-  private newsFor(node: KnownNode): CentreReply | null {
+  private updateFor(node: KnownNode): CentreReply | null {
     try {
       const { assignment, reply } = this.assignments.of(node)
       if (assignment.id === node.report.seen) return null
@@ -211,8 +212,8 @@ export class NodeTable {
       this.outdated.delete(name)
       const follower = this.followers.get(name)
       if (follower === undefined || follower.answer === null) continue
-      const news = this.newsFor(this.nodes.get(name)!)
-      if (news !== null) this.answer(follower, news)
+      const update = this.updateFor(this.nodes.get(name)!)
+      if (update !== null) this.answer(follower, update)
     }
     for (const resume of this.deferred.splice(0, NODES_PER_TURN)) resume()
     if (this.deferred.length > 0) this.runtime.timers.arm(this.reassigner, this.in(1))

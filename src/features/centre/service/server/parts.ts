@@ -66,7 +66,7 @@ export interface CentreContext {
  */
 export interface CentreCommand {
   readonly changes: boolean
-  run(request: unknown, asker: AuditAsker): unknown
+  run(request: unknown, requester: AuditAsker): unknown
 }
 
 export interface CentrePart {
@@ -90,5 +90,5 @@ export interface UpgradePart extends CentrePart {
   packagesOf(node: KnownNode): Pick<Assignment, 'packages' | 'onTrial'>
   /** The version that nodes outside an upgrade run; null if the centre has no such package. */
   releaseOf(name: string): Release | null
-  readPiece(digest: string, offset: number): Promise<Uint8Array>
+  readChunk(digest: string, offset: number): Promise<Uint8Array>
 }

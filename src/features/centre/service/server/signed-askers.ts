@@ -10,11 +10,13 @@ import type { CommandCall } from '../protocol/centre-types.ts'
 import { ANY_CENTRE, commandAction } from '../protocol/signed-command.ts'
 
 /** Returns a centre's check. It gives null for a command that no person has signed, and throws for a bad signature. */
-export function signedAskers(runtime: Runtime): (call: CommandCall, caller: AuditAsker) => AuditAsker | null {
+export function signedRequesters(
+  runtime: Runtime,
+): (call: CommandCall, caller: AuditAsker) => AuditAsker | null {
   const check = new RequestCheck(ANY_CENTRE, (trustOf(runtime) as TlsTrust).credentials, runtime.wallMs)
   return ({ name, request, signature }, caller) => {
     if (signature === '' || !caller.by.startsWith('person:')) return null
-    const signer = check.askerOf(signature, commandAction(name, request), request)
+    const signer = check.requesterOf(signature, commandAction(name, request), request)
     if (signer.by === caller.by) return signer
     throw new StackError('ERR_ACCESS', `${caller.by} sent a command that ${signer.by} has signed`)
   }

@@ -31,7 +31,7 @@ const FRESH_MS = 3_000
 export interface SuccessionOptions {
   readonly runtime: Runtime
   readonly store: StoreClient
-  readonly place: () => ActiveCentre
+  readonly activeCentre: () => ActiveCentre
   readonly leaseMs: number
   readonly makeTerm: (store: StoreClient) => CentreTerm
 }
@@ -107,14 +107,14 @@ export class Succession {
   }
 
   private async readOther(): Promise<void> {
-    const { store, runtime, place } = this.options
+    const { store, runtime, activeCentre } = this.options
     try {
       const found = this.held === null ? await store.get(ACTIVE_KEY) : null
       this.readAt = runtime.clock.now()
       this.unread = this.other = null
       if (found !== null && this.held === null) {
         const { node, address, port } = JSON.parse(Buffer.from(found.value).toString()) as ActiveCentre
-        if (node !== place().node) this.other = { node, address, port }
+        if (node !== activeCentre().node) this.other = { node, address, port }
       }
       if (this.other !== null) this.waiting?.end()
     } catch (error) {
@@ -147,7 +147,7 @@ export class Succession {
   }
 
   private async serve(lease: Lease): Promise<void> {
-    const { runtime, place, makeTerm } = this.options
+    const { runtime, activeCentre, makeTerm } = this.options
     const held = { lease, term: makeTerm(lease.store), isOpen: false }
     this.held = held
     this.other = null
@@ -155,7 +155,7 @@ export class Succession {
     try {
       if ((await lease.store.get(LOADING_KEY)) !== null) throw STORE_IS_LOADING
       await held.term.open()
-      await lease.store.put(ACTIVE_KEY, JSON.stringify({ format: 1, ...place() }), {
+      await lease.store.put(ACTIVE_KEY, JSON.stringify({ format: 1, ...activeCentre() }), {
         lease: lease.holder.lease,
       })
       held.isOpen = true

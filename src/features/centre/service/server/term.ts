@@ -137,10 +137,10 @@ export class CentreTerm {
     call.stepAside()
     if (!(await this.downloads.admit(key))) return { outcome: CentreOutcome.QUEUED }
     try {
-      const piece = await this.parts.upgrade.readPiece(digest, offset)
-      this.counters['package-bytes'] += piece.length
-      if (piece.length === 0 || offset + piece.length >= bytes) this.downloads.end(key)
-      return doneReply(piece)
+      const chunk = await this.parts.upgrade.readChunk(digest, offset)
+      this.counters['package-bytes'] += chunk.length
+      if (chunk.length === 0 || offset + chunk.length >= bytes) this.downloads.end(key)
+      return doneReply(chunk)
     } catch (error) {
       this.downloads.end(key)
       throw error

@@ -2,7 +2,7 @@
 import type { PackageKind } from '../protocol/messages.ts'
 
 /** Size of the pieces in which an archive is sent and stored, in bytes. */
-export const ARCHIVE_PIECE_BYTES = 256 * 1024
+export const ARCHIVE_CHUNK_BYTES = 256 * 1024
 
 export interface UpgradeSummary {
   readonly id: number

@@ -5,19 +5,19 @@ import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { ARCHIVE_BYTES_MAX } from '../package/archive.ts'
 import type { Release } from '../protocol/messages.ts'
-import { ARCHIVE_PIECE_BYTES } from './answers.ts'
+import { ARCHIVE_CHUNK_BYTES } from './answers.ts'
 
 /** The digit is the format: a key is `DIGEST/NUMBER`, and its value a piece as it is. */
 const PREFIX = 'centre/archive/1/'
 /** Most bytes of all archives. Each member of the store has them in memory. */
 const STORED_BYTES_MAX = 512 * 1024 * 1024
 /** Most pieces in memory, so that a batch of nodes reads an archive from the store only once. */
-const CACHED_MAX = ARCHIVE_BYTES_MAX / ARCHIVE_PIECE_BYTES
+const CACHED_MAX = ARCHIVE_BYTES_MAX / ARCHIVE_CHUNK_BYTES
 /** Most unfinished uploads. A further one displaces the oldest. */
 const UPLOADS_MAX = 2
 
 const keyOf = (digest: string, offset: number): string =>
-  `${PREFIX}${digest}/${Math.floor(offset / ARCHIVE_PIECE_BYTES)}`
+  `${PREFIX}${digest}/${Math.floor(offset / ARCHIVE_CHUNK_BYTES)}`
 
 export class Archives {
   private readonly store: StoreClient
@@ -29,13 +29,13 @@ export class Archives {
   }
 
   /** Accepts a piece of an upload. Sending one twice does no harm. @throws StackError */
-  receive(upload: string, index: number, piece: Uint8Array): void {
-    if (piece.length > ARCHIVE_PIECE_BYTES || index >= CACHED_MAX)
+  receive(upload: string, index: number, chunk: Uint8Array): void {
+    if (chunk.length > ARCHIVE_CHUNK_BYTES || index >= CACHED_MAX)
       throw new StackError('ERR_MSG_TOO_LONG', `a package has at most ${ARCHIVE_BYTES_MAX >> 20} MiB`)
-    const pieces = this.uploads.get(upload) ?? []
-    if (index > pieces.length) throw incomplete()
-    pieces[index] = piece
-    this.uploads.set(upload, pieces)
+    const chunks = this.uploads.get(upload) ?? []
+    if (index > chunks.length) throw incomplete()
+    chunks[index] = chunk
+    this.uploads.set(upload, chunks)
   }
 
   /** Ends an upload. @throws StackError `ERR_CONFLICT` if pieces are missing */
@@ -46,9 +46,9 @@ export class Archives {
     return archive
   }
 
-  /** Stores an archive, and deletes all but those of `kept`. @throws StackError `ERR_DISK_FULL` */
-  async add(release: Release, archive: Uint8Array, kept: readonly Release[]): Promise<void> {
-    const sizes = new Map([...kept, release].map(({ digest, bytes }) => [digest, bytes]))
+  /** Stores an archive, and deletes all but those of `retained`. @throws StackError `ERR_DISK_FULL` */
+  async add(release: Release, archive: Uint8Array, retained: readonly Release[]): Promise<void> {
+    const sizes = new Map([...retained, release].map(({ digest, bytes }) => [digest, bytes]))
     if ([...sizes.values()].reduce((sum, bytes) => sum + bytes) > STORED_BYTES_MAX)
       throw new StackError(
         'ERR_DISK_FULL',
@@ -57,17 +57,17 @@ export class Archives {
           hint: 'remove a package that no node uses: "putnext upgrade remove NAME"',
         },
       )
-    await this.prune(kept)
-    for (let offset = 0; offset < archive.length; offset += ARCHIVE_PIECE_BYTES)
+    await this.prune(retained)
+    for (let offset = 0; offset < archive.length; offset += ARCHIVE_CHUNK_BYTES)
       await this.store.put(
         keyOf(release.digest, offset),
-        archive.subarray(offset, offset + ARCHIVE_PIECE_BYTES),
+        archive.subarray(offset, offset + ARCHIVE_CHUNK_BYTES),
       )
   }
 
   /** Deletes all other archives, also the pieces that a centre left when it died. */
-  async prune(kept: readonly Release[]): Promise<void> {
-    const digests = new Set(kept.map(({ digest }) => digest))
+  async prune(retained: readonly Release[]): Promise<void> {
+    const digests = new Set(retained.map(({ digest }) => digest))
     for (const { key } of (await this.store.list(PREFIX, { keysOnly: true })).values) {
       if (digests.has(key.slice(PREFIX.length, key.lastIndexOf('/')))) continue
       this.cached.delete(key)
@@ -76,28 +76,28 @@ export class Archives {
   }
 
   /** Returns the bytes from `offset` to the end of their piece. @throws StackError `ERR_NOT_FOUND` */
-  async readPiece(digest: string, offset: number): Promise<Uint8Array> {
+  async readChunk(digest: string, offset: number): Promise<Uint8Array> {
     const key = keyOf(digest, offset)
-    let piece = this.cached.get(key)
-    if (piece === undefined) {
-      piece = this.store.get(key).then(found => {
+    let chunk = this.cached.get(key)
+    if (chunk === undefined) {
+      chunk = this.store.get(key).then(found => {
         if (found !== null) return found.value
         throw new StackError(
           'ERR_NOT_FOUND',
           `the centre has no archive ${digest.slice(0, 12)} with byte ${offset}`,
         )
       })
-      piece.catch(() => this.cached.delete(key))
-      this.cached.set(key, piece)
+      chunk.catch(() => this.cached.delete(key))
+      this.cached.set(key, chunk)
     }
-    return (await piece).subarray(offset % ARCHIVE_PIECE_BYTES)
+    return (await chunk).subarray(offset % ARCHIVE_CHUNK_BYTES)
   }
 
   async read({ digest, bytes }: Release): Promise<Uint8Array> {
-    const pieces: Uint8Array[] = []
-    for (let offset = 0; offset < bytes; offset += ARCHIVE_PIECE_BYTES)
-      pieces.push(await this.readPiece(digest, offset))
-    return Buffer.concat(pieces)
+    const chunks: Uint8Array[] = []
+    for (let offset = 0; offset < bytes; offset += ARCHIVE_CHUNK_BYTES)
+      chunks.push(await this.readChunk(digest, offset))
+    return Buffer.concat(chunks)
   }
 }
 

@@ -20,7 +20,7 @@ export class MemoryTrend {
   private rises = 0
 
   /** Takes the node's last report. @returns the reason to go back, or null */
-  look(
+  observe(
     { name, health, reportedAtMs: atMs }: PackageUser,
     baseline: NodeBaseline,
     watchMs: number,

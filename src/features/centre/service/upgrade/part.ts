@@ -56,13 +56,13 @@ interface VersionChange extends UpgradeOptions {
 function command<S extends v.GenericSchema>(
   changes: boolean,
   schema: S,
-  run: (request: v.InferOutput<S>, asker: AuditAsker) => unknown,
+  run: (request: v.InferOutput<S>, requester: AuditAsker) => unknown,
 ): CentreCommand {
   return {
     changes,
-    run(request, asker) {
+    run(request, requester) {
       const parsed = v.safeParse(schema, request ?? {})
-      if (parsed.success) return run(parsed.output, asker)
+      if (parsed.success) return run(parsed.output, requester)
       const [issue] = parsed.issues
       throw new StackError(
         'ERR_BAD_ARGUMENT',
@@ -98,20 +98,20 @@ class Upgrades implements UpgradePart {
       checkProbe(this.context, probe)
       return {}
     }),
-    'upgrade.start': command(true, START, (request, asker) =>
-      this.runner.exclusively(() => this.start(request, asker)),
+    'upgrade.start': command(true, START, (request, requester) =>
+      this.runner.exclusively(() => this.start(request, requester)),
     ),
-    'upgrade.undo': command(true, UNDO, (request, asker) =>
-      this.runner.exclusively(() => this.undo(request, asker)),
+    'upgrade.undo': command(true, UNDO, (request, requester) =>
+      this.runner.exclusively(() => this.undo(request, requester)),
     ),
-    'upgrade.stop': command(true, v.object({}), (_, asker) =>
-      this.runner.exclusively(() => this.stop(asker)),
+    'upgrade.stop': command(true, v.object({}), (_, requester) =>
+      this.runner.exclusively(() => this.stop(requester)),
     ),
     'upgrade.remove': command(true, v.object({ name: v.string() }), ({ name }) =>
       this.runner.exclusively(() => this.remove(name)),
     ),
-    'upgrade.approve': command(true, v.object({ id: digest }), ({ id }, asker) =>
-      this.approvals.approve(proposalIn(this.proposals, id).id, asker),
+    'upgrade.approve': command(true, v.object({ id: digest }), ({ id }, requester) =>
+      this.approvals.approve(proposalIn(this.proposals, id).id, requester),
     ),
     'upgrade.proposals': command(false, v.object({}), () => this.proposals),
     'upgrade.progress': command(false, v.object({ id: count }), ({ id }) => this.progress(id)),
@@ -137,8 +137,8 @@ class Upgrades implements UpgradePart {
     return this.ledger.packages.get(name)?.current ?? null
   }
 
-  readPiece(digest: string, offset: number): Promise<Uint8Array> {
-    return this.archives.readPiece(digest, offset)
+  readChunk(digest: string, offset: number): Promise<Uint8Array> {
+    return this.archives.readChunk(digest, offset)
   }
 
   problems(): string[] {
@@ -148,7 +148,12 @@ class Upgrades implements UpgradePart {
   private get proposals(): (UpgradeStatus['proposals'][number] & { readonly change: VersionChange })[] {
     return this.approvals.waiting
       .filter(({ kind }) => kind === PROPOSAL_KIND)
-      .map(({ id, asker, lines, change }) => ({ id, by: asker.by, lines, change: change as VersionChange }))
+      .map(({ id, asker: requester, lines, change }) => ({
+        id,
+        by: requester.by,
+        lines,
+        change: change as VersionChange,
+      }))
   }
 
   private get keptReleases(): Release[] {
@@ -168,9 +173,9 @@ class Upgrades implements UpgradePart {
     })
   }
 
-  private async start(request: v.InferOutput<typeof START>, asker: AuditAsker): Promise<UpgradeStarted> {
+  private async start(request: v.InferOutput<typeof START>, requester: AuditAsker): Promise<UpgradeStarted> {
     const { name, version, digest, bytes, signature, isOlderAllowed, ...options } = request
-    const archive = this.archives.take(`${asker.by} ${digest}`, bytes)
+    const archive = this.archives.take(`${requester.by} ${digest}`, bytes)
     const to = await this.verify(archive, signature)
     // The audit entry shows the request, so the archive must be the one that it names.
     if (to.digest !== digest || to.name !== name || to.version !== version)
@@ -203,12 +208,12 @@ class Upgrades implements UpgradePart {
         hint: 'remove one that no node uses: "putnext upgrade remove NAME"',
       })
     await this.archives.add(to, archive, this.keptReleases)
-    return this.beginOrPropose({ name, from, to, ...options }, asker)
+    return this.beginOrPropose({ name, from, to, ...options }, requester)
   }
 
   private async undo(
     { name: named, ...options }: v.InferOutput<typeof UNDO>,
-    asker: AuditAsker,
+    requester: AuditAsker,
   ): Promise<UpgradeStarted> {
     this.requireIdle()
     const { history, packages } = this.ledger
@@ -221,17 +226,17 @@ class Upgrades implements UpgradePart {
     const { current: from, previous: to } = stored
     // The key may no longer be trusted.
     if (to !== null) await this.verify(await this.archives.read(to), to.signature)
-    return this.beginOrPropose({ name, from, to, ...options }, asker)
+    return this.beginOrPropose({ name, from, to, ...options }, requester)
   }
 
-  private async beginOrPropose(change: VersionChange, asker: AuditAsker): Promise<UpgradeStarted> {
+  private async beginOrPropose(change: VersionChange, requester: AuditAsker): Promise<UpgradeStarted> {
     const { name, from, to, isAllAtOnce } = change
     if (change.probe !== undefined) checkProbe(this.context, change.probe)
     const users = this.stagedUsers(change).length
-    if (!isAllAtOnce || users <= 1) return this.begin(change, asker.by, null)
+    if (!isAllAtOnce || users <= 1) return this.begin(change, requester.by, null)
     const lines = [`${name} ${versionText(from)} -> ${versionText(to)}, on ${counted(users, 'node')} at once`]
     if (to !== null) lines.push(`sha256 ${to.digest}`)
-    return { proposal: (await this.approvals.propose({ kind: PROPOSAL_KIND, change, lines }, asker)).id }
+    return { proposal: (await this.approvals.propose({ kind: PROPOSAL_KIND, change, lines }, requester)).id }
   }
 
   private approved(approval: Approval): Promise<UpgradeStarted> {

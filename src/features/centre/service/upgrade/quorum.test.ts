@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
-import { quorumLack, type StoreSightings } from './quorum.ts'
+import { quorumShortfall, type StoreSightings } from './quorum.ts'
 
 /** A letter for each of s1, s2, …: Leader, follower, silent, behind, learner, or unreached by the centre. */
 function storeOf(letters: string, device: 'none' | 'works' | 'silent'): StoreSightings {
@@ -42,6 +42,6 @@ it.each<[string, Parameters<typeof storeOf>[1], string, string | null]>([
   ['Lf', 'works', 's1', null],
   ['Lf', 'silent', 's1', 'the quorum device does not answer'],
   ['Ls', 'works', 's1', 's2 does not answer its leader'],
-])('members %s, device %s, without %s: %s', (letters, device, leaving, lack) => {
-  expect(quorumLack(storeOf(letters, device), leaving.split(' '))).toBe(lack)
+])('members %s, device %s, without %s: %s', (letters, device, leaving, reason) => {
+  expect(quorumShortfall(storeOf(letters, device), leaving.split(' '))).toBe(reason)
 })

@@ -71,7 +71,7 @@ export function memberFault(stores: StoreSightings, node: string): string | null
  * members without a quorum device never does, so there it is enough that the other member works.
  * @returns what is lacking; null if nothing is, or the centre cannot reach those stores
  */
-export function quorumLack(stores: StoreSightings, nodes: readonly string[]): string | null {
+export function quorumShortfall(stores: StoreSightings, nodes: readonly string[]): string | null {
   const answers: MembersTold[] = []
   for (const node of nodes) {
     const sighting = stores.ofNodes.get(node)
@@ -82,13 +82,17 @@ export function quorumLack(stores: StoreSightings, nodes: readonly string[]): st
   const leaving = new Set(answers.map(({ self }) => self))
   for (const answer of answers) {
     const leader = leaderOf(stores, answer)
-    const lack = leader === undefined ? 'the store has no leader' : lackIn(stores, leader, leaving)
-    if (lack !== null) return lack
+    const reason = leader === undefined ? 'the store has no leader' : shortfallIn(stores, leader, leaving)
+    if (reason !== null) return reason
   }
   return null
 }
 
-function lackIn(stores: StoreSightings, leader: MembersTold, leaving: ReadonlySet<bigint>): string | null {
+function shortfallIn(
+  stores: StoreSightings,
+  leader: MembersTold,
+  leaving: ReadonlySet<bigint>,
+): string | null {
   const voters = leader.members.filter(({ votes }) => votes)
   const working = voters.filter(member => absenceOf(stores, member) === null)
   const left = working.filter(({ id }) => !leaving.has(id)).length

@@ -8,7 +8,14 @@ import { counted } from '../../../../stack/base/text/counted.ts'
 import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
 import { MemoryTrend } from './memory-trend.ts'
-import { isSighted, isWorking, memberFault, NO_SIGHTINGS, quorumLack, type StoreSightings } from './quorum.ts'
+import {
+  isSighted,
+  isWorking,
+  memberFault,
+  NO_SIGHTINGS,
+  quorumShortfall,
+  type StoreSightings,
+} from './quorum.ts'
 import { BusyNodes, silentPartOf } from './traffic.ts'
 import {
   type NodeBaseline,
@@ -157,7 +164,7 @@ export class Rollout {
         isUp ? (isHealthy ? 'healthy' : 'unhealthy') : 'missing',
         nowMs,
       )
-      const leak = isUp ? memory.look(node, baseline, watchMs) : null
+      const leak = isUp ? memory.observe(node, baseline, watchMs) : null
       if (leak !== null) return back(leak)
       if (condition === 'healthy') continue
       unready.push(name)
@@ -247,7 +254,7 @@ export class Rollout {
       const isRepair = 2 * left.filter(isBroken).length > Math.min(upgrade.expected, nodes.size)
       const waiting = left.filter(node => this.isReady(node, isRepair))
       if (waiting.length === 0) return this.finish(upgrade, nodes, nowMs)
-      const free = waiting.filter(({ name }) => quorumLack(this.stores, [name]) === null)
+      const free = waiting.filter(({ name }) => quorumShortfall(this.stores, [name]) === null)
       if (free.length === 0) return this.awaitQuorum(upgrade, [waiting[0]!.name], nowMs)!
       const batch = chooseBatch(stage, free, present, isAllAtOnce)
       const partner = this.absentPartnerOf(batch[0]!, nodes)
@@ -287,12 +294,12 @@ export class Rollout {
 
   /** Waits until these nodes can restart without stopping a store, and gives up after the timeout. @returns null if they can */
   private awaitQuorum(upgrade: Upgrade, names: readonly string[], nowMs: number): RolloutStep | null {
-    const lack = quorumLack(this.stores, names)
-    if (lack === null) return null
+    const reason = quorumShortfall(this.stores, names)
+    if (reason === null) return null
     const { timeoutMs } = upgrade
     const quorum = `quorum of the store without ${namesText(names)}`
-    if (nowMs - this.phaseMs < timeoutMs) return { waiting: `waiting for a ${quorum}: ${lack}` }
-    return { next: goBack(upgrade, `there was no ${quorum} in ${seconds(timeoutMs)}: ${lack}`) }
+    if (nowMs - this.phaseMs < timeoutMs) return { waiting: `waiting for a ${quorum}: ${reason}` }
+    return { next: goBack(upgrade, `there was no ${quorum} in ${seconds(timeoutMs)}: ${reason}`) }
   }
 
   /**

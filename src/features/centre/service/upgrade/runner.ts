@@ -173,7 +173,7 @@ export class UpgradeRunner {
       const up = batch.filter(node => node.isPresent && node.serving && runs(node, running.to))
       void this.rollout!.probe.call(running.probe, up, this.fleet.nowMs)
     }
-    const stores = this.rollout!.survey.look(this.fleet.membersAmong(users.keys()), this.fleet.nowMs)
+    const stores = this.rollout!.survey.poll(this.fleet.membersAmong(users.keys()), this.fleet.nowMs)
     const step = core.step(running, users, this.fleet.nowMs, stores)
     this.watchOnly(core.watched(running))
     if ('next' in step) await this.save(step.next)

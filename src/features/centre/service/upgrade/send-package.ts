@@ -1,6 +1,6 @@
 /** The client's side of `upgrade.start`. */
 import type { SignedPackage } from '../package/release.ts'
-import { ARCHIVE_PIECE_BYTES, type UpgradeStarted } from './answers.ts'
+import { ARCHIVE_CHUNK_BYTES, type UpgradeStarted } from './answers.ts'
 import type { UpgradeOptions } from './upgrade.ts'
 
 export type UpgradeRequest = { readonly [Key in keyof UpgradeOptions]?: UpgradeOptions[Key] | undefined } & {
@@ -14,9 +14,9 @@ export async function sendPackage(
   options: UpgradeRequest = {},
 ): Promise<UpgradeStarted> {
   const { name, version, digest, bytes, signature } = release
-  for (let index = 0; index * ARCHIVE_PIECE_BYTES < bytes; index++) {
-    const piece = archive.subarray(index * ARCHIVE_PIECE_BYTES, (index + 1) * ARCHIVE_PIECE_BYTES)
-    await call('upgrade.upload', { digest, index, base64: Buffer.from(piece).toString('base64') })
+  for (let index = 0; index * ARCHIVE_CHUNK_BYTES < bytes; index++) {
+    const chunk = archive.subarray(index * ARCHIVE_CHUNK_BYTES, (index + 1) * ARCHIVE_CHUNK_BYTES)
+    await call('upgrade.upload', { digest, index, base64: Buffer.from(chunk).toString('base64') })
   }
   // Name and version are for the audit entry. The centre compares them with the archive.
   return (await call('upgrade.start', {

@@ -5,7 +5,7 @@
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { askMember } from '../../../../distributed/store/client/ask-member.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/identity.ts'
-import { keyOfPlace } from '../../../../distributed/store/client/member-line.ts'
+import { keyOfEndpoint } from '../../../../distributed/store/client/member-line.ts'
 import type { MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreSightings } from './quorum.ts'
 
@@ -30,19 +30,19 @@ export class StoreSurvey {
 
   /**
    * Sends the questions that are due, and returns the answers so far.
-   * @param places - the address of each node's member, by the node's name
+   * @param endpoints - the address of each node's member, by the node's name
    */
-  look(places: ReadonlyMap<string, MemberAddress>, nowMs: number): StoreSightings {
+  poll(endpoints: ReadonlyMap<string, MemberAddress>, nowMs: number): StoreSightings {
     const before = this.asked
     this.asked = new Map()
-    const visit = (place: MemberAddress): Asked => {
-      const key = keyOfPlace(place)
+    const visit = (endpoint: MemberAddress): Asked => {
+      const key = keyOfEndpoint(endpoint)
       const one = this.asked.get(key) ?? before.get(key) ?? { answer: null, failure: null, dueMs: nowMs }
       this.asked.set(key, one)
-      if (nowMs >= one.dueMs) void this.ask(place, one, nowMs)
+      if (nowMs >= one.dueMs) void this.ask(endpoint, one, nowMs)
       return one
     }
-    const ofNodes = new Map([...places].map(([name, place]) => [name, visit(place)]))
+    const ofNodes = new Map([...endpoints].map(([name, endpoint]) => [name, visit(endpoint)]))
     const listed = [...ofNodes.values()].flatMap(({ answer }) => answer?.members ?? [])
     for (const member of listed) {
       const one = visit(member)
@@ -52,10 +52,10 @@ export class StoreSurvey {
     return { ofNodes, all: [...this.asked.values()] }
   }
 
-  private async ask(place: MemberAddress, asked: Asked, nowMs: number): Promise<void> {
+  private async ask(endpoint: MemberAddress, asked: Asked, nowMs: number): Promise<void> {
     asked.dueMs = Number.POSITIVE_INFINITY
     try {
-      asked.answer = await askMember(this.host, place, api => api.members())
+      asked.answer = await askMember(this.host, endpoint, api => api.members())
       asked.failure = null
     } catch (error) {
       asked.failure = (error as Error).message

@@ -24,7 +24,7 @@ const HINT =
   'a node takes jobs if its file has cluster: {name: NAME, store: ADDRESS} and services: {member: true, jobs: {directory: DIRECTORY, cpus: N}}'
 const WAITS = new Set(['JOBS_SURVEY_ONE', 'JOBS_OUTPUT'])
 const WAIT_MS = 20_000
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 /** Timeout in ms for submitting a job, which includes copying its files to a second node. */
 const SUBMIT_MS = 600_000
 /** Show upload progress only after this many ms. */
@@ -166,7 +166,7 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
 /** Reports what a job is waiting for, if it does not start soon. */
 async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
   for (;;) {
-    await delay(LOOK_MS, undefined, { signal: begun })
+    await delay(POLL_MS, undefined, { signal: begun })
     const { job, waitsFor, unhealthy } = await jobs.show(id)
     if (begun.aborted) return
     if (stateOf(job) !== 'waiting') return out.progressDone()
@@ -224,7 +224,7 @@ async function watchingNode<T>(invocation: Invocation, id: number, wait: Promise
   const over = new AbortController()
   const jobs = jobsOf(invocation, over.signal)
   const watch = async (): Promise<void> => {
-    do await delay(LOOK_MS, undefined, { signal: over.signal })
+    do await delay(POLL_MS, undefined, { signal: over.signal })
     while (!(await jobs.show(id)).mayBeOld)
     warnOfNodes(invocation, { mayBeOld: true, unhealthy: [] })
   }

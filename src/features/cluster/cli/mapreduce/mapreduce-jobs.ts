@@ -33,10 +33,10 @@ async function clusterOf(invocation: Invocation): Promise<Cluster | null> {
 async function find(
   invocation: Invocation,
   job: string,
-  look = knownJobs,
+  listJobs = knownJobs,
 ): Promise<Cluster & { readonly known: KnownJob }> {
   const cluster = await clusterOf(invocation)
-  const [known] = cluster === null ? [] : await look(cluster.store, cluster.name, job)
+  const [known] = cluster === null ? [] : await listJobs(cluster.store, cluster.name, job)
   if (cluster !== null && known !== undefined) return { ...cluster, known }
   throw new StackError('ERR_NOT_FOUND', `there is no MapReduce job ${job}`, {
     hint: '"putnext job list" shows those that run, and those that ended in the last ten minutes; a cancelled job is forgotten at once',
@@ -112,9 +112,9 @@ export async function show(invocation: Invocation, job: string): Promise<void> {
 export async function waitFor(invocation: Invocation, job: string): Promise<undefined> {
   const begunMs = performance.now()
   // The store may lose its leader during the first look, as during any later one.
-  const look: typeof knownJobs = (...which) =>
-    knownJobs(...which).catch(error => awaitStore(error, begunMs, invocation).then(() => look(...which)))
-  const { store, name, known } = await find(invocation, job, look)
+  const listJobs: typeof knownJobs = (...which) =>
+    knownJobs(...which).catch(error => awaitStore(error, begunMs, invocation).then(() => listJobs(...which)))
+  const { store, name, known } = await find(invocation, job, listJobs)
   for await (const state of statesOf({ store, name, job }, invocation)) {
     if (state.phase === JobPhase.FAILED) throw failureOf(state)
     if (isOver(state)) invocation.out.report(documentOf({ ...known, state }))

@@ -20,7 +20,7 @@ import { checkSteps, ownReduce } from './mapreduce-steps.ts'
 const MIB = 1_048_576
 /** Longest store outage tolerated while a job runs, and the interval between retries, in ms. */
 const STORE_AWAY_MS = 120_000
-const LOOK_MS = 500
+const POLL_MS = 500
 
 export const mapreduce: CommandRun = async invocation => {
   const leftOut: LeftOut[] = []
@@ -195,7 +195,7 @@ export async function awaitStore(
 ): Promise<void> {
   if (!isAway(error) || signal.aborted || performance.now() - awayMs > STORE_AWAY_MS) throw error
   out.progress('the store does not answer; the job continues when it does')
-  await delay(LOOK_MS)
+  await delay(POLL_MS)
 }
 
 /**

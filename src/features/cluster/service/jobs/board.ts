@@ -36,7 +36,7 @@ export class JobBoard {
     return `${this.keys.prefix}job/${`${id}`.padStart(ID_DIGITS, '0')}`
   }
 
-  pastsKey(id: number): string {
+  historiesKey(id: number): string {
     return `${this.keys.prefix}pasts/${id}`
   }
 

@@ -159,10 +159,10 @@ export async function connectJobs(host: SocketHost, options: JobsConnectOptions)
   const { address, port = JOBS_PORT } = options
   need(typeof address === 'string', 'connectJobs() needs an address', 'as in { address: "10.77.1.2" }')
   const { program, version } = jobsV1Procedures.submit
-  const way = { address, port, program, version, atMostOnce: true, serverRule: 'jobs' } as const
+  const endpoint = { address, port, program, version, atMostOnce: true, serverRule: 'jobs' } as const
   const check = firstCluster()
   let connections = 0
-  const client = checkedClient(host, way, async node => {
+  const client = checkedClient(host, endpoint, async node => {
     await check(node)
     connections++
   })
@@ -412,11 +412,11 @@ export class Jobs {
   ): Promise<void> {
     for (let offset = from; ;) {
       const output = { id, task, number, stream, offset, waitMs: 0, reader: 0 }
-      const { piece } = accepted(await this.api.earlierOutput({ node, output }))
-      const { bytes } = piece
+      const { piece: chunk } = accepted(await this.api.earlierOutput({ node, output }))
+      const { bytes } = chunk
       if (bytes.length === 0) return
-      await onOutput({ task, number, stream: NAMES[stream], bytes, missing: piece.offset - offset })
-      offset = piece.offset + bytes.length
+      await onOutput({ task, number, stream: NAMES[stream], bytes, missing: chunk.offset - offset })
+      offset = chunk.offset + bytes.length
     }
   }
 
@@ -438,15 +438,15 @@ export class Jobs {
       coming.catch(() => {})
     }
     for (ask(); signal?.aborted !== true;) {
-      const piece = await coming!
-      const { bytes } = piece
+      const chunk = await coming!
+      const { bytes } = chunk
       const before = { task, stream, number, offset }
-      const isAnew = piece.number !== number
-      const missing = piece.offset - (isAnew ? 0 : offset)
-      number = piece.number
-      if (bytes.length > 0) offset = piece.offset + bytes.length
+      const isAnew = chunk.number !== number
+      const missing = chunk.offset - (isAnew ? 0 : offset)
+      number = chunk.number
+      if (bytes.length > 0) offset = chunk.offset + bytes.length
       else if (isAnew) offset = 0
-      const isLast = piece.isEnd || (!follow && bytes.length === 0)
+      const isLast = chunk.isEnd || (!follow && bytes.length === 0)
       if (!isLast) ask()
       // Keep polling while `onOutput` is slow: the job's program pauses for this reader only as long as it polls.
       const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined

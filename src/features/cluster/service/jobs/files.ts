@@ -13,7 +13,7 @@ const hex = (hash: Hash): string => Buffer.from(hash).toString('hex')
 const PART = '.part'
 /** Maximum bytes copied from a local file in one call, and in one read. */
 const FOUND_BYTES = 64 * 1024 * 1024
-const FOUND_PIECE_BYTES = 2 * 1024 * 1024
+const FOUND_CHUNK_BYTES = 2 * 1024 * 1024
 
 /** @throws StackError `ERR_MSG_TOO_LONG` */
 export function checkSize(size: number): void {
@@ -59,9 +59,9 @@ export class JobFiles {
    * @throws StackError `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`; `ERR_DAMAGED` if the content does not match the hash and
    * must be resent
    */
-  put(piece: FilePiece): Promise<number> {
-    const name = hex(piece.hash)
-    const done = (this.turns.get(name) ?? Promise.resolve()).then(() => this.take(name, piece))
+  put(chunk: FilePiece): Promise<number> {
+    const name = hex(chunk.hash)
+    const done = (this.turns.get(name) ?? Promise.resolve()).then(() => this.take(name, chunk))
     const turn = done.catch(() => {})
     this.turns.set(name, turn)
     void turn.then(() => {
@@ -137,9 +137,9 @@ export class JobFiles {
   async takeFrom({ hash, size, path }: LocalFile): Promise<number> {
     let have = await this.put({ hash, size, offset: 0, bytes: new Uint8Array(0) })
     if ((await sizeOf(path)) !== size) return have
-    const room = Buffer.allocUnsafe(Math.min(size, FOUND_PIECE_BYTES))
+    const room = Buffer.allocUnsafe(Math.min(size, FOUND_CHUNK_BYTES))
     for (const end = Math.min(size, have + FOUND_BYTES); have < end;) {
-      const bytes = await readPiece(path, have, room).catch(() => null)
+      const bytes = await readChunk(path, have, room).catch(() => null)
       if (bytes === null || bytes.length === 0) return have
       have = await this.put({ hash, size, offset: have, bytes: bytes.subarray(0, size - have) })
     }
@@ -150,7 +150,7 @@ export class JobFiles {
   async read(hash: Hash, offset: number): Promise<Uint8Array> {
     const path = await this.find(hash)
     if (path === null) throw new StackError('ERR_NOT_FOUND', 'this node does not have the file')
-    return readPiece(path, offset)
+    return readChunk(path, offset)
   }
 
   /** Removes files that no job needs and that have not been requested lately. @param needed - hashes, as hex */
@@ -192,7 +192,7 @@ async function sizeOf(path: string): Promise<number | null> {
 }
 
 /** @param room - buffer to read into */
-export const readPiece = (
+export const readChunk = (
   path: string,
   offset: number,
   room: Uint8Array = Buffer.allocUnsafe(PIECE_BYTES),

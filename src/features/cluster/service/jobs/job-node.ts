@@ -42,7 +42,7 @@ export class JobNode {
     this.offering = new Offering(this.context)
     this.runs = new TaskRuns(this.context, this.offering)
     this.scheduler = new JobScheduler(this.context)
-    this.mirror.listen(() => this.look())
+    this.mirror.listen(() => this.reconcile())
     void this.mirror.run()
     this.onTick()
   }
@@ -61,16 +61,16 @@ export class JobNode {
   private onTick(): void {
     const { clock, timers } = this.context.time
     timers.arm(this.tick, after(clock.now(), milliseconds(TICK_MS)))
-    this.look()
+    this.reconcile()
   }
 
-  private look(): void {
+  private reconcile(): void {
     this.runs.follow()
     const { incarnation } = this.context.member
     if (incarnation === null || !this.mirror.isKnown) return
     this.runs.beginAll(incarnation)
-    this.offering.look()
-    this.scheduler.look(incarnation)
+    this.offering.reconcile()
+    this.scheduler.reconcile(incarnation)
   }
 
   /**

@@ -53,8 +53,8 @@ export class JobLogs {
       const offset = question.number === number ? question.offset : 0
       const nothing = { number, offset, bytes: NOTHING, isEnd: state === TaskState.ENDED }
       if (node !== '' && node !== this.node) {
-        const piece = await this.fromPeer(node, { ...question, waitMs: left })
-        if (piece !== null) return piece
+        const chunk = await this.fromPeer(node, { ...question, waitMs: left })
+        if (chunk !== null) return chunk
         // A follower waits for the next start. Any other caller would take an empty answer for the whole output.
         if (nothing.isEnd || waitMs === 0)
           throw new StackError(

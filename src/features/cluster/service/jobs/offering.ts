@@ -48,7 +48,7 @@ export class Offering {
     return this.published === 'none' && board.revision >= this.removedAt && !board.offers.has(member.name)
   }
 
-  look(): void {
+  reconcile(): void {
     if (!this.isPublished) this.publishing.now()
   }
 
@@ -66,7 +66,7 @@ export class Offering {
   withdraw(): void {
     this.isWithdrawn = true
     this.checking.end()
-    this.look()
+    this.reconcile()
   }
 
   close(): void {
@@ -78,7 +78,7 @@ export class Offering {
     this.trouble = trouble
     if (trouble === null) this.context.onEvent?.('info', 'jobs.healthy', 'this node takes tasks again')
     else this.context.onEvent?.('warn', 'jobs.unhealthy', `this node takes no tasks: ${trouble}`)
-    this.look()
+    this.reconcile()
   }
 
   private async check(): Promise<void> {

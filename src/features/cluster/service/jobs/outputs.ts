@@ -40,7 +40,7 @@ export class Outputs {
     this.directory = directory
   }
 
-  private place({ id, task, number }: Start): string {
+  private outputPath({ id, task, number }: Start): string {
     return join(this.directory, `${id}.${task}.${number}`)
   }
 
@@ -49,13 +49,13 @@ export class Outputs {
    * this node.
    */
   async begin(start: Start): Promise<{ output: string; work: string }> {
-    const output = this.place(start)
+    const output = this.outputPath(start)
     await mkdir(this.directory, { recursive: true, mode: 0o700 })
     const earlier = (await this.starts(start.id)).filter(({ task }) => task === start.task)
     for (const [index, one] of earlier.entries()) {
       const isOld = index < earlier.length - EARLIER_MAX
       // Remove old starts entirely. Newer ones only lose the working directory that a dead node left behind.
-      await removeTree(isOld ? this.place(one) : join(this.place(one), 'work'))
+      await removeTree(isOld ? this.outputPath(one) : join(this.outputPath(one), 'work'))
     }
     const work = join(output, 'work')
     await mkdir(work, { recursive: true, mode: 0o700 })
@@ -63,15 +63,17 @@ export class Outputs {
   }
 
   async end(start: Start): Promise<void> {
-    await removeTree(join(this.place(start), 'work'))
+    await removeTree(join(this.outputPath(start), 'work'))
     for (const stream of [Stream.STDOUT, Stream.STDERR])
       if (this.cutOf(start, stream) !== null) await this.shorten(start, stream).catch(() => {})
   }
 
   /** Cuts an output that has filled the disk a little earlier. Otherwise the node would stay full, and take no task. */
   private async shorten(start: Start, stream: Stream): Promise<void> {
-    const place = this.place(start)
-    const paths = (await segmentsIn(place, stream)).map(segment => join(place, `${NAMES[stream]}.${segment}`))
+    const location = this.outputPath(start)
+    const paths = (await segmentsIn(location, stream)).map(segment =>
+      join(location, `${NAMES[stream]}.${segment}`),
+    )
     const sizes = await Promise.all(paths.map(async path => (await lstat(path)).size))
     let left = Math.min(FREED_BYTES, Math.floor(sizes.reduce((sum, size) => sum + size, 0) / 2))
     if (left < TRIAL_BYTES) return
@@ -111,7 +113,7 @@ export class Outputs {
 
   /** Records that a reader has everything before `from` and will read more. The program pauses for such a reader. */
   followed(start: Start, stream: Stream, reader: number, from: number): void {
-    this.onFollowed(join(this.place(start), NAMES[stream]), reader, from)
+    this.onFollowed(join(this.outputPath(start), NAMES[stream]), reader, from)
   }
 
   cut(path: string, trouble: string): void {
@@ -120,13 +122,13 @@ export class Outputs {
 
   /** @returns the error after which the rest of an output was discarded; null if there was none */
   cutOf(start: Start, stream: Stream): string | null {
-    return this.cuts.get(join(this.place(start), NAMES[stream])) ?? null
+    return this.cuts.get(join(this.outputPath(start), NAMES[stream])) ?? null
   }
 
   /** @throws StackError `ERR_NOT_FOUND` */
   async read(start: Start, stream: Stream, from: number): Promise<OutputChunk> {
-    const place = this.place(start)
-    const segments = await segmentsIn(place, stream).catch((error: NodeJS.ErrnoException) => {
+    const path = this.outputPath(start)
+    const segments = await segmentsIn(path, stream).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error
       throw new StackError('ERR_NOT_FOUND', `the output of job ${start.id} is not kept any more`)
     })
@@ -135,7 +137,7 @@ export class Outputs {
     if (segments.length === 0) return { offset: from, bytes: new Uint8Array(0), isEnd: true }
     const offset = Math.max(from, oldest * SEGMENT_BYTES)
     const segment = Math.floor(offset / SEGMENT_BYTES)
-    const bytes = await readAt(join(place, name + segment), offset % SEGMENT_BYTES)
+    const bytes = await readAt(join(path, name + segment), offset % SEGMENT_BYTES)
     const isLast = segment >= Math.max(...segments)
     if (bytes !== null) return { offset, bytes, isEnd: isLast && bytes.length < PIECE_BYTES }
     if (isLast) return { offset, bytes: new Uint8Array(0), isEnd: true }
@@ -154,9 +156,9 @@ export class Outputs {
 }
 
 /** @returns the numbers of a stream's files, in ascending order */
-async function segmentsIn(place: string, stream: Stream): Promise<number[]> {
+async function segmentsIn(path: string, stream: Stream): Promise<number[]> {
   const name = `${NAMES[stream]}.`
-  const names = (await readdir(place)).filter(one => one.startsWith(name))
+  const names = (await readdir(path)).filter(one => one.startsWith(name))
   return names.map(one => Number(one.slice(name.length))).sort((a, b) => a - b)
 }
 

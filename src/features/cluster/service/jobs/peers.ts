@@ -5,7 +5,7 @@ import type { RpcClient, SocketHost } from '../../../../distributed/rpc/index.ts
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { type File, type Hash, type JobCluster, JobsV1Client, type Offer, PIECE_BYTES } from './jobs-types.ts'
-import { PIECES_UNDER_WAY } from './limits.ts'
+import { CHUNKS_IN_FLIGHT } from './limits.ts'
 import { clusterOf, otherCluster } from './own-cluster.ts'
 import { accepted } from './refusals.ts'
 
@@ -34,8 +34,14 @@ export class JobPeers {
     const key = `${address} ${port}`
     let client = this.clients.get(key)
     if (client === undefined) {
-      const place = { address, port, timeoutMs: TIMEOUT_MS, serverRule: 'jobs', persistent: false } as const
-      client = checkedClient(this.host, place, peer => this.check(peer))
+      const endpoint = {
+        address,
+        port,
+        timeoutMs: TIMEOUT_MS,
+        serverRule: 'jobs',
+        persistent: false,
+      } as const
+      client = checkedClient(this.host, endpoint, peer => this.check(peer))
       this.clients.set(key, client)
     }
     return act(new JobsV1Client(client))
@@ -61,14 +67,14 @@ export class JobPeers {
         return await this.ask(offer, async peer => {
           let have = await put(0, new Uint8Array(0))
           // Fetch the next pieces while the current ones are written.
-          for (let coming = piecesOf(peer, hash, have, size); have < size;) {
+          for (let coming = chunksOf(peer, hash, have, size); have < size;) {
             const bytes = await coming
             if (bytes.length === 0) throw new StackError('ERR_DAMAGED', `${name} is shorter there`)
             const end = have + bytes.length
-            coming = piecesOf(peer, hash, end, size)
+            coming = chunksOf(peer, hash, end, size)
             have = await put(have, bytes)
             // Another transfer is writing the same file, so continue from the stored size.
-            if (have !== end) coming = piecesOf(peer, hash, have, size)
+            if (have !== end) coming = chunksOf(peer, hash, have, size)
           }
         })
       } catch (error) {
@@ -84,14 +90,14 @@ export class JobPeers {
 }
 
 /** Fetches several consecutive pieces as one buffer, since one large write is faster. */
-function piecesOf(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
-  const offsets = Array.from({ length: PIECES_UNDER_WAY }, (_, at) => from + at * PIECE_BYTES)
-  const pieces = Promise.all(
+function chunksOf(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
+  const offsets = Array.from({ length: CHUNKS_IN_FLIGHT }, (_, at) => from + at * PIECE_BYTES)
+  const chunks = Promise.all(
     offsets
       .filter(offset => offset < size)
       .map(async offset => accepted(await peer.get({ hash, offset })).bytes),
   ).then(all => Buffer.concat(all))
   // Avoid an unhandled rejection if the result is no longer wanted.
-  pieces.catch(() => {})
-  return pieces
+  chunks.catch(() => {})
+  return chunks
 }

@@ -67,7 +67,7 @@ export function plan({ jobs, pasts, offers, members, revision }: Situation, nowM
     const { job } = history
     if (job.cancelled !== '' || !job.tasks.some(({ state }) => state === TaskState.WAITING)) continue
     if (lacksFiles(history.pasts)) continue
-    const placed = place(history, [...rooms.values()], revision, nowMs)
+    const placed = schedule(history, [...rooms.values()], revision, nowMs)
     if (placed !== null) changes.set(id, { gone: [], ...changes.get(id), id, job: placed })
     // Stop here, so that later jobs cannot starve a large one. But skip a job that this cluster can never run.
     else if (lacking(job.order, job.submitter, rooms.values()) === null) break
@@ -103,7 +103,7 @@ const fits = ({ cpus, memory }: { readonly cpus: number; readonly memory: number
   cpus >= order.cpus && memory >= order.memory
 
 /** Assigns all of a job's waiting tasks, each to a different node; null if not all of them fit. */
-function place(
+function schedule(
   { job, pasts }: JobHistory,
   rooms: readonly Room[],
   number: bigint,

@@ -45,19 +45,19 @@ const POLL_MS = 20
 const STOPPED: TaskEnd = { exitCode: -1, trouble: 'it was stopped before its program started' }
 
 export class JobRunner implements TaskRunner {
-  private readonly place: JobRunnerContext
+  private readonly context: JobRunnerContext
   private readonly programs: GuardedPrograms
   private readonly closedTasks = new ClosedTasks()
 
-  constructor(place: JobRunnerContext) {
-    this.place = place
-    this.programs = new GuardedPrograms(place.earlyMs)
-    place.outputs.onFollowed = (...asked) => this.programs.asked(...asked)
-    this.programs.onCut = (path, trouble) => place.outputs.cut(path, trouble)
+  constructor(context: JobRunnerContext) {
+    this.context = context
+    this.programs = new GuardedPrograms(context.earlyMs)
+    context.outputs.onFollowed = (...asked) => this.programs.asked(...asked)
+    this.programs.onCut = (path, trouble) => context.outputs.cut(path, trouble)
   }
 
   async run(launch: Launch, leash: Leash): Promise<TaskEnd> {
-    const { outputs } = this.place
+    const { outputs } = this.context
     const unfit = await this.check(false)
     if (unfit !== null) return nodeTrouble(unfit)
     const end = await this.attempt(launch, leash).catch(notStarted)
@@ -69,7 +69,7 @@ export class JobRunner implements TaskRunner {
   }
 
   async check(isThorough: boolean): Promise<string | null> {
-    const { outputs } = this.place
+    const { outputs } = this.context
     try {
       await outputs.tryWriting()
     } catch (error) {
@@ -87,19 +87,19 @@ export class JobRunner implements TaskRunner {
         graceMs: 0,
         warningMs: 0,
       },
-      { stop: never, kill: never, remainingMs: () => TRIAL_MS + this.place.earlyMs },
+      { stop: never, kill: never, remainingMs: () => TRIAL_MS + this.context.earlyMs },
     )
     if (end.kind === 'failed') return cannotStart(end.errno)
     return end.exitCode === 0 ? null : cannotStart('a test program has failed')
   }
 
   async fetch({ files }: Order): Promise<boolean> {
-    for (const file of files) if ((await this.place.need(file).catch(() => null)) === null) return false
+    for (const file of files) if ((await this.context.need(file).catch(() => null)) === null) return false
     return true
   }
 
   private async attempt(launch: Launch, leash: Leash): Promise<TaskEnd> {
-    const { outputs, earlyMs } = this.place
+    const { outputs, earlyMs } = this.context
     const { order } = launch
     const { output, work } = await outputs.begin(launch)
     // A transfer from another node may be long. It goes on, but the task does not wait for it once it must stop.
@@ -109,7 +109,7 @@ export class JobRunner implements TaskRunner {
     )
     const isStopped = (): boolean => leash.stop.aborted || leash.kill.aborted
     if (isStopped()) return STOPPED
-    await this.placeFiles(order, work)
+    await this.stageFiles(order, work)
     const env = await this.environment(launch, work)
     const closed = this.needsClosedNetwork(order) ? await this.closedTasks.network() : null
     const errno = closed && execErrno(order.command[0]!, env['PATH'], work)
@@ -134,17 +134,17 @@ export class JobRunner implements TaskRunner {
   }
 
   private needsClosedNetwork({ onStack, environment }: Order): boolean {
-    if (!onStack || this.place.hasKernelAbove === true) return false
+    if (!onStack || this.context.hasKernelAbove === true) return false
     return !environment.some(({ name, value }) => name === HOST_NETWORK_VARIABLE && value === '1')
   }
 
   private async fetchAll({ files }: Order): Promise<void> {
-    for (const file of files) await this.place.need(file)
+    for (const file of files) await this.context.need(file)
   }
 
   /** Fills a task's new folder. Signed files are written from the memory in which they were verified. */
-  private async placeFiles(order: Launch['order'], work: string): Promise<void> {
-    const { need, signedCode } = this.place
+  private async stageFiles(order: Launch['order'], work: string): Promise<void> {
+    const { need, signedCode } = this.context
     const verified = signedCode
       ? await (await import('./signed-job.ts')).verifiedFiles(order, need, signedCode)
       : null
@@ -165,12 +165,12 @@ export class JobRunner implements TaskRunner {
     return {
       ...own,
       HOME: work,
-      ...(order.onStack ? await this.place.stackEnvironment() : {}),
+      ...(order.onStack ? await this.context.stackEnvironment() : {}),
       ...given,
       PUTNEXT_JOB: `${id}`,
       PUTNEXT_TASK: `${task}`,
       PUTNEXT_NUMBER: `${number}`,
-      PUTNEXT_NODE: this.place.node,
+      PUTNEXT_NODE: this.context.node,
       PUTNEXT_ADDRESS: addresses[task]!,
       PUTNEXT_NODES: nodes.join(' '),
       PUTNEXT_ADDRESSES: addresses.join(' '),

@@ -27,7 +27,7 @@ export class JobScheduler {
     this.deciding = new Again(context.time, () => this.decide())
   }
 
-  look(incarnation: bigint): void {
+  reconcile(incarnation: bigint): void {
     const { board, member } = this.context
     const [first] = board.offersOf(member.view?.members ?? []).values()
     if (first?.incarnation === incarnation) this.deciding.now()
@@ -66,7 +66,8 @@ export class JobScheduler {
       if (!board.jobs.has(id))
         operations.push(ifUnchanged(board.requestKey(name), revision, remove(board.requestKey(name))))
     for (const id of board.pasts.keys())
-      if (!board.jobs.has(id)) operations.push(ifUnchanged(board.jobKey(id), 0n, remove(board.pastsKey(id))))
+      if (!board.jobs.has(id))
+        operations.push(ifUnchanged(board.jobKey(id), 0n, remove(board.historiesKey(id))))
     return operations.slice(0, CHANGES_MAX)
   }
 
@@ -92,7 +93,7 @@ export class JobScheduler {
     ]
     const success = [job === null ? remove(key) : put(key, xdr.encode(jobXdr, job))]
     if (pasts !== undefined)
-      success.push(put(board.pastsKey(id), xdr.encode(storedPastsXdr, { format: 1, pasts })))
+      success.push(put(board.historiesKey(id), xdr.encode(storedPastsXdr, { format: 1, pasts })))
     return { kind: OperationKind.TXN, txn: { compares, success, failure: [] } }
   }
 }

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { seededBytes } from '../../../../../test/support/seed.ts'
 import { JobFiles } from './files.ts'
 import { type FilePiece, type JobsV1Client, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
-import { PIECES_UNDER_WAY } from './limits.ts'
+import { CHUNKS_IN_FLIGHT } from './limits.ts'
 import { refusalFor } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
 
@@ -21,11 +21,11 @@ describe('service/jobs/send-file', () => {
   const answer = (next: Promise<number>) =>
     next.then(now => ({ isDone: true as const, next: BigInt(now) }), refusalFor)
   const api = {
-    put: async (piece: FilePiece) => {
-      sent += piece.bytes.length
-      return answer(files.put(piece))
+    put: async (chunk: FilePiece) => {
+      sent += chunk.bytes.length
+      return answer(files.put(chunk))
     },
-    find: (place: LocalFile) => answer(files.takeFrom(place)),
+    find: (file: LocalFile) => answer(files.takeFrom(file)),
   } as unknown as JobsV1Client
 
   beforeEach(async () => {
@@ -54,11 +54,11 @@ describe('service/jobs/send-file', () => {
     async how => {
       const isHere = how !== 'is elsewhere'
       const far = {
-        find: (place: LocalFile) => api.find({ ...place, path: join(directory, 'none') }),
-        put: async (piece: FilePiece) => {
-          const told = api.put(piece)
+        find: (file: LocalFile) => api.find({ ...file, path: join(directory, 'none') }),
+        put: async (chunk: FilePiece) => {
+          const told = api.put(chunk)
           // The first answer comes when there are so many.
-          while (piece.bytes.length > 0 && sent < PIECES_UNDER_WAY * PIECE_BYTES) await setImmediate()
+          while (chunk.bytes.length > 0 && sent < CHUNKS_IN_FLIGHT * PIECE_BYTES) await setImmediate()
           return told
         },
       } as JobsV1Client

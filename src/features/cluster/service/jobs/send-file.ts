@@ -2,9 +2,9 @@
 import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { checkSize, digestOf, readPiece } from './files.ts'
+import { checkSize, digestOf, readChunk } from './files.ts'
 import { type File, type JobsV1Client, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
-import { PIECES_UNDER_WAY } from './limits.ts'
+import { CHUNKS_IN_FLIGHT } from './limits.ts'
 import { accepted } from './refusals.ts'
 
 /** Progress of a file upload. The whole file is read first, and is not sent if the node already has it. */
@@ -49,7 +49,7 @@ export async function sendFile(
     next = await haveFound(api, { hash, size, path: resolve(path) }, sent)
   while (next < size) {
     const before = next
-    next = await sendPieces(api, { path, hash, size }, next, sent)
+    next = await sendChunks(api, { path, hash, size }, next, sent)
     if (next <= before) throw new StackError('ERR_CONFLICT', `${path} does not arrive`)
   }
   return { name: basename(path), hash, size, isProgram: (mode & 0o111) !== 0 }
@@ -71,35 +71,35 @@ async function haveFound(
 }
 
 /** @returns the number of bytes that the node has; returns early if that count does not match the pieces sent */
-async function sendPieces(
+async function sendChunks(
   api: JobsV1Client,
   { path, hash, size }: LocalFile,
   from: number,
   onProgress: (bytes: number) => void,
 ): Promise<number> {
-  const underWay: { readonly end: number; readonly kept: ReturnType<JobsV1Client['put']> }[] = []
+  const inFlight: { readonly end: number; readonly stored: ReturnType<JobsV1Client['put']> }[] = []
   let offset = from
   try {
     for (;;) {
-      if (offset < size && underWay.length < PIECES_UNDER_WAY) {
+      if (offset < size && inFlight.length < CHUNKS_IN_FLIGHT) {
         // Ignore bytes beyond `size`: the hash detects a file that has grown.
-        const bytes = (await readPiece(path, offset)).subarray(0, size - offset)
+        const bytes = (await readChunk(path, offset)).subarray(0, size - offset)
         if (bytes.length === 0)
           throw new StackError('ERR_CONFLICT', `${path} became shorter while it was sent`)
-        const kept = api.put({ hash, size, offset, bytes })
+        const stored = api.put({ hash, size, offset, bytes })
         // Only the first failure is reported.
-        kept.catch(() => {})
+        stored.catch(() => {})
         offset += bytes.length
-        underWay.push({ end: offset, kept })
+        inFlight.push({ end: offset, stored })
         continue
       }
-      const { end, kept } = underWay.shift()!
+      const { end, stored: kept } = inFlight.shift()!
       const next = Number(accepted(await kept).next)
       onProgress(next)
       // Another client is sending the same file, or the node has started over.
       if (next !== end || next === size) return next
     }
   } finally {
-    await Promise.allSettled(underWay.map(({ kept }) => kept))
+    await Promise.allSettled(inFlight.map(({ stored }) => stored))
   }
 }

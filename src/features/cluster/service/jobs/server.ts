@@ -53,7 +53,7 @@ export interface JobServerOptions {
   readonly runner: (files: (file: File) => Promise<string>, outputs: Outputs) => TaskRunner
 }
 
-const LOOK_MS = 50
+const POLL_MS = 50
 /** Longest wait for the store to confirm its id, in ms. */
 const STORE_MS = 1_000
 const CLEAN_MS = 60_000
@@ -159,10 +159,10 @@ export class JobServer {
           answer(context, async () => ({ starts: await logs.earlier(question) })),
         earlierOutput: (question, context) =>
           answer(context, async () => ({ piece: await logs.earlierOutput(question) })),
-        put: (piece, context) => answer(context, async () => ({ next: BigInt(await this.files.put(piece)) })),
+        put: (chunk, context) => answer(context, async () => ({ next: BigInt(await this.files.put(chunk)) })),
         // A client that may run programs here may also read any file that the node can read.
-        find: (place, context) =>
-          answer(context, async () => ({ next: BigInt(await this.files.takeFrom(place)) })),
+        find: (file, context) =>
+          answer(context, async () => ({ next: BigInt(await this.files.takeFrom(file)) })),
         get: ({ hash, offset }, context) =>
           answer(context, async () => ({ bytes: await this.files.read(hash, offset) })),
         copy: (file, context) =>
@@ -194,7 +194,7 @@ export class JobServer {
           hint: `submit it at a node of the cluster, or add "from: [${address}]" to services.jobs there`,
         })
       context.stepAside()
-      await delay(this.host.runtime, LOOK_MS)
+      await delay(this.host.runtime, POLL_MS)
     }
   }
 

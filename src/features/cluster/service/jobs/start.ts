@@ -31,12 +31,12 @@ export async function startJobs(config: JobsConfig, context: ServiceContext): Pr
   const { member, store } = running
   const { interfaces } = context.network.describe() as { interfaces: { addresses: string[] }[] }
   const addresses = interfaces.flatMap(one => one.addresses.map(prefix => prefix.split('/')[0]!))
-  const place = { address: context.address() ?? '127.0.0.1', addresses: addresses.slice(0, ADDRESSES) }
+  const endpoint = { address: context.address() ?? '127.0.0.1', addresses: addresses.slice(0, ADDRESSES) }
   const { from = [] } = config
   let runner: JobRunner | undefined
   const server = await JobServer.start(context.host, {
     ...config,
-    ...place,
+    ...endpoint,
     submitters: from === 'anyone' ? ALL_HOSTS : [...config.submitters, ...from],
     directory: context.path(config.directory),
     cluster: options.cluster,

@@ -80,16 +80,17 @@ export function changeJob(
   id: number,
   step: (history: JobHistory) => JobHistory | null,
 ): Promise<boolean> {
-  const [jobKey, pastsKey] = [board.jobKey(id), board.pastsKey(id)]
+  const [jobKey, historiesKey] = [board.jobKey(id), board.historiesKey(id)]
   return store.transact(async txn => {
-    const [value, stored] = [await txn.get(jobKey), await txn.get(pastsKey)]
+    const [value, stored] = [await txn.get(jobKey), await txn.get(historiesKey)]
     if (value === null) return false
     const pasts = stored === null ? [] : xdr.decode(storedPastsXdr, stored).pasts
     const now = step({ job: xdr.decode(jobXdr, value), pasts })
     if (now === null) return true
     // The job is always written, so that its revision also stands for the pasts.
     txn.put(jobKey, xdr.encode(jobXdr, now.job))
-    if (now.pasts !== pasts) txn.put(pastsKey, xdr.encode(storedPastsXdr, { format: 1, pasts: now.pasts }))
+    if (now.pasts !== pasts)
+      txn.put(historiesKey, xdr.encode(storedPastsXdr, { format: 1, pasts: now.pasts }))
     return true
   })
 }

@@ -82,9 +82,9 @@ export class MemoryWorkplace implements Workplace {
   async reduce({ runs, skip, into, signal, onProgress }: ReduceWork): Promise<{ size: number }> {
     await this.work(signal, onProgress)
     const sink = new MemorySink()
-    const sources = runs.map(({ name, ...place }) => ({
+    const sources = runs.map(({ name, ...location }) => ({
       source: new MemorySource(this.files.get(name)!),
-      ...place,
+      ...location,
     }))
     const made = await runReduce(this.steps, sources, skip, sink)
     this.write(into, sink.all)

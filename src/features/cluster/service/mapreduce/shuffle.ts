@@ -17,7 +17,7 @@ export interface FilePart {
 
 interface ShuffleOptions {
   readonly host: SocketHost
-  readonly place: Workplace
+  readonly workplace: Workplace
   readonly port?: number
 }
 
@@ -74,7 +74,7 @@ export class Shuffle {
       // Fetch the next piece while this one is written.
       if (offset < total) next = ask(offset)
       if (bytes.length > 0)
-        await this.given.place.append(name, bytes).catch(cause => {
+        await this.given.workplace.append(name, bytes).catch(cause => {
           throw new WorkerTrouble(cause)
         })
       onProgress(bytes.length)

@@ -32,10 +32,10 @@ export async function startMapReduce(
   const { member, store } = running
   const parent = config.directory === undefined ? tmpdir() : context.path(config.directory)
   const { own, lock } = await makeOwnFolder(disk, parent)
-  const place = new HostWorkplace(own, config.tasks ?? undefined, context.signedCode)
-  const leavePlace = async (): Promise<void> => {
+  const workplace = new HostWorkplace(own, config.tasks ?? undefined, context.signedCode)
+  const closeWorkplace = async (): Promise<void> => {
     await lock?.release()
-    await place.close()
+    await workplace.close()
   }
   try {
     const service = await MapReduceService.start({
@@ -44,21 +44,21 @@ export async function startMapReduce(
       store,
       cluster,
       name,
-      place,
+      workplace,
       port: config.port,
       from: config.from,
     })
-    place.prepare()
+    workplace.prepare()
     return {
       health: () => service.health(),
       async close() {
         await service.close()
-        await leavePlace()
+        await closeWorkplace()
       },
-      abandon: () => void leavePlace().catch(() => {}),
+      abandon: () => void closeWorkplace().catch(() => {}),
     }
   } catch (error) {
-    await leavePlace()
+    await closeWorkplace()
     throw error
   }
 }

@@ -54,7 +54,7 @@ export interface TaskWorkerContext {
   readonly cluster: string
   /** Name of this worker, as others know it. */
   readonly name: string
-  readonly place: Workplace
+  readonly workplace: Workplace
   readonly port?: number
 }
 
@@ -148,7 +148,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   hello(): number {
-    return this.given.place.slots
+    return this.given.workplace.slots
   }
 
   async run(order: Order, context: RpcContext): Promise<Report> {
@@ -164,7 +164,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     let attempt = job.tries.get(order.attempt)
     if (attempt === undefined) {
       if (!order.begins) return reportOf(OrderState.REFUSED, { problem: 'this worker has begun anew' })
-      attempt = underWay(job, order) ?? this.begin(job, order)
+      attempt = inFlight(job, order) ?? this.begin(job, order)
       job.tries.set(order.attempt, attempt)
     }
     attempt.askedMs = this.nowMs
@@ -220,7 +220,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     const split = splitsOf(spec.files, spec.maps)[task]!
     const skip = skipped.filter(bad => !bad.isKey && bad.task === task).map(({ position }) => position)
     const isOutput = spec.reduces === 0
-    const made = await this.given.place.map({
+    const made = await this.given.workplace.map({
       job: order.job,
       spec,
       ...split,
@@ -240,13 +240,13 @@ export class MapReduceWorker implements MapreduceV1Service {
 
   private async reduce({ spec }: Job, order: Order, attempt: Try): Promise<Report> {
     const { job, task } = order
-    const { place } = this.given
+    const { workplace } = this.given
     const inputs = `${fileOf(job, order.attempt)}from-`
     try {
       const runs = await this.gather(order, inputs, attempt)
       const skip = order.skipped.filter(bad => bad.isKey && bad.task === task).map(({ what }) => what)
       const into = `${draftOf(spec, job)}/${draftPart(task, order.attempt)}`
-      const { size } = await place.reduce({
+      const { size } = await workplace.reduce({
         job,
         spec,
         runs,
@@ -257,7 +257,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       })
       return reportOf(OrderState.OVER, { size })
     } finally {
-      await place.remove(inputs)
+      await workplace.remove(inputs)
     }
   }
 
@@ -299,7 +299,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     const parts = made.parts.filter(({ partition }) => partition === task)
     const last = parts.at(-1)
     // Reading the last byte fails if the file is gone or cut off. The map task then runs again.
-    if (last !== undefined) await this.given.place.read(name, last.offset + last.size - 1, 1)
+    if (last !== undefined) await this.given.workplace.read(name, last.offset + last.size - 1, 1)
     return parts.map(({ offset, size }) => ({ name, offset, size }))
   }
 
@@ -318,7 +318,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       return {
         isThere: true,
         runs,
-        bytes: await this.given.place.read(fileOf(job, attempt), one.offset + skip, size),
+        bytes: await this.given.workplace.read(fileOf(job, attempt), one.offset + skip, size),
       }
     }
     return { isThere: true, runs, bytes: new Uint8Array(0) }
@@ -333,14 +333,14 @@ export class MapReduceWorker implements MapreduceV1Service {
     one.controller.abort()
     job.tries.delete(attempt)
     await one.ended
-    await this.given.place.remove(fileOf(name, one.name))
+    await this.given.workplace.remove(fileOf(name, one.name))
   }
 
   private async drop(name: string, job: Job): Promise<void> {
     this.jobs.delete(name)
     for (const { controller } of job.tries.values()) controller.abort()
     await Promise.all([...job.tries.values()].map(({ ended }) => ended))
-    await Promise.all([this.given.place.release(name), this.given.place.remove(prefixOf(name))])
+    await Promise.all([this.given.workplace.release(name), this.given.workplace.remove(prefixOf(name))])
   }
 
   /** Returns a job; null if the store does not have it, or the secret does not match. */
@@ -376,9 +376,9 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   private async checkScratch(): Promise<void> {
-    const { place } = this.given
+    const { workplace } = this.given
     try {
-      await place.append(CHECK_FILE, new Uint8Array(1)).finally(() => place.remove(CHECK_FILE))
+      await workplace.append(CHECK_FILE, new Uint8Array(1)).finally(() => workplace.remove(CHECK_FILE))
       this.scratchTrouble = null
     } catch (error) {
       this.scratchTrouble = (error as Error).message
@@ -411,7 +411,7 @@ export class MapReduceWorker implements MapreduceV1Service {
 }
 
 /** Finds a running attempt at the same task, started for a former master, so that it can continue for this one. */
-const underWay = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
+const inFlight = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
   [...tries.values()].find(
     one =>
       one.isMap === isMap &&

@@ -1,7 +1,7 @@
 /** Makes a node a member of its cluster. */
 
 import { Member } from '../../../../distributed/cluster/member.ts'
-import { LIFE_HEARTBEATS } from '../../../../distributed/cluster/seat.ts'
+import { TTL_HEARTBEATS } from '../../../../distributed/cluster/seat.ts'
 import type { StoreLocation } from '../../../../distributed/serving/cluster-options.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { ServiceContext } from '../../../../node/services/declaration.ts'
@@ -30,8 +30,8 @@ export async function startMember(given: MemberConfig, context: ServiceContext):
   const store = await context.store(given, 'member.no-store')
   const nowSeconds = (): number => Number(runtime.clock.now()) / 1e6
   // A former membership under this name must expire first.
-  const lifeSeconds = (LIFE_HEARTBEATS * heartbeatMs) / 1_000
-  let joinBySeconds = nowSeconds() + STARTING_SECONDS + lifeSeconds
+  const lifetimeSeconds = (TTL_HEARTBEATS * heartbeatMs) / 1_000
+  let joinBySeconds = nowSeconds() + STARTING_SECONDS + lifetimeSeconds
   // It joins as soon as the store can be reached.
   const member: Member = new Member(store, runtime, {
     cluster,
@@ -41,7 +41,7 @@ export async function startMember(given: MemberConfig, context: ServiceContext):
     onEvent(level, event, text) {
       // A member that drops out again and again is kept out of the view, and gets no work.
       if (event === 'member.out' && member.view?.members.some(seat => seat.name === name))
-        joinBySeconds = nowSeconds() + OUTSIDE_SECONDS + lifeSeconds
+        joinBySeconds = nowSeconds() + OUTSIDE_SECONDS + lifetimeSeconds
       runtime.event(level, event, text)
     },
   })

@@ -3,7 +3,7 @@ import type { Mirrored } from '../../../../distributed/cluster/mirror.ts'
 import type { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Place } from './moving-types.ts'
-import { readStoredPlace, type ServiceKeys } from './stored.ts'
+import { readStoredPlacement, type ServiceKeys } from './stored.ts'
 
 export class ServiceBoard implements Mirrored {
   readonly keys: ServiceKeys
@@ -44,19 +44,19 @@ export class ServiceBoard implements Mirrored {
 
   private set({ key, value, createRevision, modRevision, lease }: KeyValue): void {
     const { keys } = this
-    const place = createRevision === 0n ? null : readStoredPlace(this.xdr, value)
+    const placement = createRevision === 0n ? null : readStoredPlacement(this.xdr, value)
     if (key === keys.running) {
-      this.running = place
+      this.running = placement
       this.runningLease = createRevision === 0n ? null : lease
       this.runningSince = createRevision
-      if (place?.trouble === '') this.ranOn = place.node
+      if (placement?.trouble === '') this.ranOn = placement.node
     } else if (key === keys.home) {
-      this.home = place
+      this.home = placement
       this.homeRevision = createRevision === 0n ? 0n : modRevision
     } else if (key.startsWith(keys.at)) {
       const node = key.slice(keys.at.length)
-      if (place === null) this.candidates.delete(node)
-      else this.candidates.set(node, place.trouble)
+      if (placement === null) this.candidates.delete(node)
+      else this.candidates.set(node, placement.trouble)
     }
   }
 
@@ -68,7 +68,7 @@ export class ServiceBoard implements Mirrored {
   /**
    * The node to fall back to if `node` cannot start the service: the previous node, if that is still a ready candidate.
    */
-  wayBack(node: string): string | null {
+  fallbackNode(node: string): string | null {
     const { home, ranOn } = this
     const isMoved = home?.node === node && ranOn !== null && ranOn !== node
     return isMoved && this.isReady(ranOn) ? ranOn : null

@@ -28,10 +28,10 @@ export function callByName<A extends AtMostOnce = false, P = never, V = never>(
   given?: WithSessionNeeds<ByNameOptions, A, P, V>,
 ): RpcClient {
   const { serverRule = service, ...options }: ByNameOptions = given ?? {}
-  const way = new Way(host, names, service, serverRule, options.maxMessageBytes)
+  const route = new ServiceRoute(host, names, service, serverRule, options.maxMessageBytes)
   return RpcClient.over(
     host,
-    Object.assign(() => way.open(), { end: () => way.stop() }),
+    Object.assign(() => route.open(), { end: () => route.stop() }),
     true,
     { timeoutMs: TIMEOUT_MS, ...options },
   )
@@ -43,7 +43,7 @@ const newest = (instances: readonly Instance[]): Instance | undefined =>
     .filter(({ health, protocol }) => health === 'well' && protocol === 'tcp')
     .sort((a, b) => (a.number < b.number ? 1 : -1))[0]
 
-class Way {
+class ServiceRoute {
   /** Stops watching the names. */
   stop: () => void = () => {}
   private readonly host: SocketHost

@@ -20,7 +20,7 @@ import type { Awaitable } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { HealthWatch } from '../../../../distributed/serving/health-watch.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
-import { KeptLease } from '../../../../distributed/store/lease/lease.ts'
+import { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { Operation, TxnDone } from '../../../../distributed/store/protocol/store-types.ts'
 import { untilAnswered } from '../../../../stack/base/delay.ts'
@@ -34,7 +34,14 @@ import { GivingWay } from './giving-way.ts'
 import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
 import type { State } from './moving-types.ts'
 import type { ServiceModule } from './service.ts'
-import { readSessions, readState, serviceKeys, storedPlace, storedSessions, storedState } from './stored.ts'
+import {
+  readSessions,
+  readState,
+  serviceKeys,
+  storedPlacement,
+  storedSessions,
+  storedState,
+} from './stored.ts'
 
 /** The options of a {@link HostedService}. */
 export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
@@ -76,7 +83,7 @@ function warnOfFailure(_level: string, event: string, text: string): void {
  * `services.programs` of a node file does the same.
  */
 export class HostedService {
-  private readonly place: InstancePlace
+  private readonly context: InstancePlace
   private readonly latest: () => Awaitable<ServiceModule>
   private readonly store: StoreClient
   private readonly ttlMs: number
@@ -92,7 +99,7 @@ export class HostedService {
   private readonly nodeHealth: () => string | null
   private readonly givingWay = new GivingWay()
   /** The lease under which this node is a candidate. */
-  private seat: KeptLease | null = null
+  private seat: RenewedLease | null = null
   private instance: ServiceInstance | null = null
   /** An instance that may serve calls already, while the store has yet to confirm its start. */
   private opening: ServiceInstance | null = null
@@ -111,15 +118,23 @@ export class HostedService {
 
   /** @throws StackError `ERR_BAD_ARGUMENT` */
   constructor(options: HostOptions) {
-    const { store, ttlMs = TTL_MS, port = 0, onEvent = warnOfFailure, latest, nodeHealth, ...place } = options
-    checkServiceName(place.name)
-    checkLabel(place.node, 'a node')
-    this.place = { ...place, port, onEvent: (...event) => callGuarded(() => onEvent(...event)) }
-    this.latest = latest ?? (() => place.module)
+    const {
+      store,
+      ttlMs = TTL_MS,
+      port = 0,
+      onEvent = warnOfFailure,
+      latest,
+      nodeHealth,
+      ...placement
+    } = options
+    checkServiceName(placement.name)
+    checkLabel(placement.node, 'a node')
+    this.context = { ...placement, port, onEvent: (...event) => callGuarded(() => onEvent(...event)) }
+    this.latest = latest ?? (() => placement.module)
     this.store = store
     this.ttlMs = ttlMs
     this.nodeHealth = nodeHealth ?? (() => null)
-    this.board = new ServiceBoard(serviceKeys(place.name), this.xdr)
+    this.board = new ServiceBoard(serviceKeys(placement.name), this.xdr)
     this.mirror = new Mirror(store, this.time, this.board)
     this.again = new Again(this.time, () => {
       this.acting = this.act()
@@ -130,8 +145,8 @@ export class HostedService {
       check: () => this.nodeHealth() ?? this.instance?.health() ?? null,
       onChange: problem =>
         problem === null
-          ? this.place.onEvent('info', 'service.healthy', `${place.name} has no problem here any more`)
-          : this.place.onEvent('warn', 'service.unhealthy', `${place.name}: ${problem}`),
+          ? this.context.onEvent('info', 'service.healthy', `${placement.name} has no problem here any more`)
+          : this.context.onEvent('warn', 'service.unhealthy', `${placement.name}: ${problem}`),
       onCheck: () => {
         this.givingWay.checked(this.instance !== null && this.watch.problem === null, this.time.clock.now())
         if (this.unfitness !== '' || this.trouble !== '') this.again.now()
@@ -151,7 +166,7 @@ export class HostedService {
   health(): string | null {
     const failure = this.retryAt === null ? null : `it does not start here: ${this.trouble}`
     const problem = this.watch.problem ?? failure
-    return problem === null ? null : `${this.place.name}: ${problem}`
+    return problem === null ? null : `${this.context.name}: ${problem}`
   }
 
   /** Why this node is no ready candidate; empty if it is. Only a node that runs the service sits out a brief problem. */
@@ -160,7 +175,7 @@ export class HostedService {
   }
 
   private get time() {
-    return this.place.host.runtime
+    return this.context.host.runtime
   }
 
   private async act(): Promise<void> {
@@ -168,21 +183,22 @@ export class HostedService {
       await this.step()
     } catch (error) {
       // A refusal means that another node changed the state; the mirror will show the change.
-      if (!this.isOver) this.place.onEvent('warn', 'service.waits', `${this.place.name}: ${errorText(error)}`)
+      if (!this.isOver)
+        this.context.onEvent('warn', 'service.waits', `${this.context.name}: ${errorText(error)}`)
       this.again.in(RETRY_MS)
     }
   }
 
   private async step(): Promise<void> {
     if (this.seat === null || this.seat.signal.aborted) await this.enter()
-    const { board, mirror, instance, place } = this
+    const { board, mirror, instance, context } = this
     // Wait if the local mirror does not show this node's last action yet.
     if (this.isOver || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
     if (instance !== null && board.runningLease !== this.seat!.grant.lease) return this.seat!.lose()
     if (this.retryAt !== null) await this.comeBack(this.retryAt)
     await this.repairKeys()
     if (this.retryAt === null) await this.followHealth()
-    const duty = dutyOf(board, place.node, instance !== null, this.retryAt === null && this.trouble !== '')
+    const duty = dutyOf(board, context.node, instance !== null, this.retryAt === null && this.trouble !== '')
     if (duty === 'begin') await this.begin()
     else if (duty === 'hand-over') await this.move()
     else if (duty === 'keep') await this.keep(`${board.home!.node} is gone`)
@@ -190,20 +206,20 @@ export class HostedService {
 
   /** An unhealthy node is no ready candidate. It gives the service to a ready one, and refuses a move to itself. */
   private async followHealth(): Promise<void> {
-    const { board, place, watch } = this
+    const { board, context, watch } = this
     if (!this.isReported || this.trouble !== this.unfitness) await this.reportHealth()
     const { home, homeRevision, keys, next, running } = board
     const problem = watch.lastingProblem
-    if (problem === null || home?.node !== place.node || running === null) return
-    if (running.node !== place.node) return this.refuse(problem)
-    if (this.instance === null || next === null || next === place.node) return
+    if (problem === null || home?.node !== context.node || running === null) return
+    if (running.node !== context.node) return this.refuse(problem)
+    if (this.instance === null || next === null || next === context.node) return
     // Check again: a link that all nodes had lost may be back, and another node may have noticed it first.
     const source = this.nodeHealth() !== null ? 'node' : this.instance.health() !== null ? 'instance' : null
     if (source === null || !this.givingWay.admit(source, this.time.clock.now())) return
     await doIf(
       this.store,
       [unchanged(keys.home, homeRevision)],
-      [put(keys.home, storedPlace(this.xdr, next))],
+      [put(keys.home, storedPlacement(this.xdr, next))],
     )
   }
 
@@ -217,7 +233,7 @@ export class HostedService {
       runningSince > this.releasedNumber
     )
       await doIf(this.store, [madeAt(keys.running, runningSince)], [remove(keys.running)])
-    const isMissing = revision >= this.reportedRevision && !candidates.has(this.place.node)
+    const isMissing = revision >= this.reportedRevision && !candidates.has(this.context.node)
     if (isMissing && this.retryAt === null) await this.reportHealth()
   }
 
@@ -225,7 +241,7 @@ export class HostedService {
   private async enter(): Promise<void> {
     const askedAt = this.time.clock.now()
     const grant = await this.store.grant({ ttlMs: this.ttlMs, savepoint: false })
-    const seat = new KeptLease(this.store, this.time, grant, askedAt)
+    const seat = new RenewedLease(this.store, this.time, grant, askedAt)
     if (this.isOver) return void seat.release().catch(() => {})
     this.seat = seat
     seat.signal.addEventListener('abort', () => this.lost(seat))
@@ -238,9 +254,9 @@ export class HostedService {
   }
 
   private async reportTrouble(trouble: string): Promise<void> {
-    const { node } = this.place
+    const { node } = this.context
     const { grant } = this.seat!
-    const value = storedPlace(this.xdr, node, trouble)
+    const value = storedPlacement(this.xdr, node, trouble)
     const options = { lease: grant.lease, holder: grant }
     this.isReported = false
     this.trouble = trouble
@@ -249,14 +265,14 @@ export class HostedService {
   }
 
   /** Handles the loss of the lease: another node may run the service from now on. */
-  private lost(seat: KeptLease): void {
-    const { instance, place } = this
+  private lost(seat: RenewedLease): void {
+    const { instance, context } = this
     this.instance = null
     // A stop that waits for the store must not keep the instance running beside the next one.
     if (this.isOver) return void instance?.end()
     if (instance !== null) {
       const why = seat.isRefused ? 'its lease or its key was removed' : 'the store was not reached in time'
-      place.onEvent('warn', 'service.lost', `${place.name} is stopped: ${why}`)
+      context.onEvent('warn', 'service.lost', `${context.name} is stopped: ${why}`)
       // After the removal of its key, the next instance waits for this lease.
       void instance.end().then(() => (seat.isRefused ? seat.leave() : undefined))
     }
@@ -267,7 +283,7 @@ export class HostedService {
   private async comeBack(at: Instant): Promise<void> {
     const { home, homeRevision } = this.board
     const leftMs = (at - this.time.clock.now()) / 1_000
-    if (home?.node === this.place.node && homeRevision > this.failedRevision) {
+    if (home?.node === this.context.node && homeRevision > this.failedRevision) {
       this.failedRevision = homeRevision
       try {
         await this.latest()
@@ -286,7 +302,7 @@ export class HostedService {
     this.pauseTrying()
     await this.reportTrouble(why)
     if (running === null) return
-    const there = storedPlace(xdr, running.node, why)
+    const there = storedPlacement(xdr, running.node, why)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, there)])
   }
 
@@ -296,13 +312,13 @@ export class HostedService {
   }
 
   private async begin(): Promise<void> {
-    const { board, place, xdr } = this
+    const { board, context, xdr } = this
     const { keys, homeRevision } = board
     const seat = this.seat!
     const store = this.store.under(seat.grant)
-    const wayBack = board.wayBack(place.node)
-    const here = storedPlace(xdr, place.node)
-    const starting = storedPlace(xdr, place.node, 'it starts')
+    const fallbackNode = board.fallbackNode(context.node)
+    const here = storedPlacement(xdr, context.node)
+    const starting = storedPlacement(xdr, context.node, 'it starts')
     const { revision, result } = await doIf(
       store,
       [unchanged(keys.running, 0n), unchanged(keys.home, homeRevision)],
@@ -314,9 +330,9 @@ export class HostedService {
       const [state, sessions] = [await store.get(keys.state), await store.get(keys.sessions)]
       const left = state === null ? null : readState(xdr, state.value)
       // After a move, do not fall back to an older module: the user wants the current one, or the reason why it fails.
-      const former = wayBack === null ? this.proven : null
+      const former = fallbackNode === null ? this.proven : null
       const begin = (module: ServiceModule): Promise<ServiceInstance> =>
-        ServiceInstance.start({ ...place, module }, store, revision, seat, left)
+        ServiceInstance.start({ ...context, module }, store, revision, seat, left)
       instance = this.opening = await this.start(begin, former)
       // Remove the saved sessions: they go stale once calls run, and an instance that dies saves no new ones.
       if (sessions !== null) await store.remove(keys.sessions)
@@ -325,10 +341,10 @@ export class HostedService {
       await store.put(keys.running, here, { lease: seat.grant.lease })
       seat.check()
       this.instance = instance
-      place.onEvent('info', 'service.begun', `${place.name} runs here, as instance ${revision}`)
+      context.onEvent('info', 'service.begun', `${context.name} runs here, as instance ${revision}`)
     } catch (error) {
       await instance?.end()
-      if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, wayBack)
+      if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, fallbackNode)
     } finally {
       this.opening = null
     }
@@ -347,7 +363,7 @@ export class HostedService {
       return instance
     } catch (error) {
       if (former === null || former === module) throw error
-      const { name, onEvent } = this.place
+      const { name, onEvent } = this.context
       onEvent('error', 'service.failed', `${name} goes on with its former module: ${errorText(error)}`)
       return begin(former)
     }
@@ -356,29 +372,31 @@ export class HostedService {
   /**
    * Handles a failed start; another node may succeed.
    * @param begunAt - store revision on which the start was based
-   * @param wayBack - the node that continues the service; null if any node may
+   * @param fallbackNode - the node that continues the service; null if any node may
    */
   private async failed(
     store: StoreClient,
     why: string,
     begunAt: bigint,
-    wayBack: string | null,
+    fallbackNode: string | null,
   ): Promise<void> {
-    const { board, place, xdr } = this
+    const { board, context, xdr } = this
     const { home, running } = board.keys
-    place.onEvent('error', 'service.failed', `${place.name} does not start: ${why}`)
+    context.onEvent('error', 'service.failed', `${context.name} does not start: ${why}`)
     this.failedRevision = begunAt
     this.pauseTrying()
     await this.reportTrouble(why)
     const goBack =
-      wayBack === null ? [] : [ifUnchanged(home, begunAt, put(home, storedPlace(xdr, wayBack, why)))]
+      fallbackNode === null
+        ? []
+        : [ifUnchanged(home, begunAt, put(home, storedPlacement(xdr, fallbackNode, why)))]
     await doIf(store, [], [...goBack, remove(running)])
     this.releasedNumber = begunAt
   }
 
   private async move(): Promise<void> {
     const instance = this.instance!
-    const { name, onEvent } = this.place
+    const { name, onEvent } = this.context
     const to = this.board.home!.node
     const sessions = await instance.shut()
     if (this.instance !== instance) return
@@ -439,17 +457,17 @@ export class HostedService {
   }
 
   private unsaved(error: unknown): void {
-    const { name, onEvent } = this.place
+    const { name, onEvent } = this.context
     onEvent('error', 'service.unsaved', `the state of ${name} may be lost: ${errorText(error)}`)
   }
 
   /** Cancels a move and keeps the service on this node. */
   private async keep(why: string): Promise<void> {
-    const { board, place, xdr } = this
+    const { board, context, xdr } = this
     const { keys, homeRevision } = board
-    const here = storedPlace(xdr, place.node, why)
+    const here = storedPlacement(xdr, context.node, why)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, here)])
-    place.onEvent('warn', 'service.stays', `${place.name} stays here: ${why}`)
+    context.onEvent('warn', 'service.stays', `${context.name} stays here: ${why}`)
   }
 
   /** Stops the service here. Its state stays in the store for another node, or for this node's next start. */

@@ -6,7 +6,7 @@ import type { SavedSession } from '../../../../distributed/rpc/server/saved-sess
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'
 import type { RpcService } from '../../../../distributed/rpc/stub-types.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
-import type { KeptLease } from '../../../../distributed/store/lease/lease.ts'
+import type { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import { checkHealth } from '../../../../node/services/declaration.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
@@ -41,8 +41,8 @@ const CLOSE_MS = 5_000
 
 export class ServiceInstance {
   readonly number: bigint
-  private readonly place: InstancePlace
-  private readonly kept: KeptLease
+  private readonly context: InstancePlace
+  private readonly lease: RenewedLease
   private readonly tenure: Tenure
   private readonly started: StartedService
   private server: RpcServer | null = null
@@ -50,32 +50,32 @@ export class ServiceInstance {
   private ending: Promise<void> | null = null
 
   private constructor(
-    place: InstancePlace,
+    context: InstancePlace,
     number: bigint,
-    kept: KeptLease,
+    lease: RenewedLease,
     tenure: Tenure,
     started: StartedService,
   ) {
-    this.place = place
+    this.context = context
     this.number = number
-    this.kept = kept
+    this.lease = lease
     this.tenure = tenure
     this.started = started
   }
 
   /**
    * @param number - the revision at which this node has made the key `running`
-   * @param kept - the lease; no other node runs the service while it lasts
+   * @param lease - the lease; no other node runs the service while it lasts
    * @throws the module's exception; StackError `ERR_NOT_SUPPORTED` the module is too old for the state
    */
   static async start(
-    place: InstancePlace,
+    instanceContext: InstancePlace,
     store: StoreClient,
     number: bigint,
-    kept: KeptLease,
+    lease: RenewedLease,
     state: State | null,
   ): Promise<ServiceInstance> {
-    const { module, host, names, name } = place
+    const { module, host, names, name } = instanceContext
     const { stateVersion = 1 } = module
     if (state !== null && state.stateVersion > stateVersion)
       throw new StackError(
@@ -83,7 +83,7 @@ export class ServiceInstance {
         `the state of ${name} has version ${state.stateVersion}, and this module knows ${stateVersion}`,
         { hint: 'install the newer module there first' },
       )
-    const tenure = new Tenure(name, store, number, kept)
+    const tenure = new Tenure(name, store, number, lease)
     const context: ServiceContext = {
       host,
       names,
@@ -100,7 +100,7 @@ export class ServiceInstance {
       tenure.end()
       throw error
     }
-    const instance = new ServiceInstance(place, number, kept, tenure, started)
+    const instance = new ServiceInstance(instanceContext, number, lease, tenure, started)
     if (Array.isArray(started?.services)) return instance
     await instance.end()
     throw new StackError('ERR_BAD_CONFIG', `start() of ${name} returns no services`, {
@@ -113,7 +113,7 @@ export class ServiceInstance {
    * @param sessions - the client sessions of the previous instance
    */
   async open(sessions: readonly SavedSession[]): Promise<void> {
-    const { host, names, name, node, port, onEvent } = this.place
+    const { host, names, name, node, port, onEvent } = this.context
     const server = new RpcServer(host, {
       onError: (error, where) => onEvent('warn', 'service.error', `${name}: ${where}: ${errorText(error)}`),
     })
@@ -129,11 +129,11 @@ export class ServiceInstance {
    * run.
    */
   private fenced(service: RpcService): RpcService {
-    const { kept } = this
+    const { lease } = this
     const handlers = service.handlers.map(handler => ({
       procedure: handler.procedure,
       handle: (argument: unknown, context: Parameters<typeof handler.handle>[1]) => {
-        kept.check()
+        lease.check()
         return handler.handle(argument, context)
       },
     }))
@@ -145,7 +145,7 @@ export class ServiceInstance {
     const { server, registration } = this
     // Make clients wait for the next instance. If the store is unavailable, the update is sent once the store is back.
     const leaving = registration?.update({ health: 'leaving' }).catch(() => {})
-    await within(this.place.host.runtime, LEAVING_MS, Promise.resolve(leaving))
+    await within(this.context.host.runtime, LEAVING_MS, Promise.resolve(leaving))
     const sessions = (await server?.handOver({ graceMs: GRACE_MS })) ?? []
     void registration?.close().catch(() => {})
     return sessions
@@ -156,10 +156,10 @@ export class ServiceInstance {
    * @throws any error from the service; StackError `ERR_MSG_TOO_LONG`
    */
   async save(): Promise<State | null> {
-    const { started, place } = this
+    const { started, context } = this
     if (started.save === undefined) return null
     const bytes = await this.inTime(Promise.resolve(started.save()))
-    const { name, module } = place
+    const { name, module } = context
     if (!(bytes instanceof Uint8Array))
       throw new StackError('ERR_BAD_ARGUMENT', `save() of ${name} returns no Uint8Array`)
     if (bytes.length > STATE_BYTES)
@@ -173,7 +173,7 @@ export class ServiceInstance {
 
   /** Limits the time for saving, because the service cannot be called meanwhile. */
   private inTime<T>(saving: Promise<T>): Promise<T> {
-    const { clock, timers } = this.place.host.runtime
+    const { clock, timers } = this.context.host.runtime
     return new Promise((resolve, reject) => {
       const late = new Timer(() =>
         reject(new StackError('ERR_TIMED_OUT', `save() did not end within ${SAVE_MS / 1_000} s`)),
@@ -204,7 +204,7 @@ export class ServiceInstance {
   }
 
   private async stop(): Promise<void> {
-    const { name, host, onEvent } = this.place
+    const { name, host, onEvent } = this.context
     void this.registration?.close().catch(() => {})
     void this.server?.close()
     this.tenure.abort()

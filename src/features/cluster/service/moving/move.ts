@@ -6,7 +6,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { endOfPrefix } from '../../../../distributed/store/client/text-keys.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { ServiceBoard } from './board.ts'
-import { PLACES, serviceKeys, storedPlace } from './stored.ts'
+import { INDEXES, serviceKeys, storedPlacement } from './stored.ts'
 
 /** The current placement of a movable service: the node that runs it and the nodes that could. */
 export interface ServiceView {
@@ -21,8 +21,8 @@ export interface ServiceView {
 
 /** Lists the services that have run, or could run. The command `putnext service list` does the same. */
 export async function listServices(store: StoreClient): Promise<ServiceView[]> {
-  const { revision, range } = await store.look({ key: PLACES, end: endOfPrefix(PLACES) })
-  const names = new Set(range.values.map(({ key }) => key.slice(PLACES.length).split('/')[0]!))
+  const { revision, range } = await store.look({ key: INDEXES, end: endOfPrefix(INDEXES) })
+  const names = new Set(range.values.map(({ key }) => key.slice(INDEXES.length).split('/')[0]!))
   const xdr = new XdrBytes()
   return [...names].sort().map(name => {
     const board = new ServiceBoard(serviceKeys(name), xdr)
@@ -55,7 +55,7 @@ export async function moveService(store: StoreClient, name: string, node: string
   const asked = await doIf(
     store,
     [unchanged(keys.home, board.homeRevision)],
-    [put(keys.home, storedPlace(xdr, node))],
+    [put(keys.home, storedPlacement(xdr, node))],
   )
   if (!asked.result.succeeded)
     throw new StackError('ERR_CONFLICT', `another client is moving ${name}, too`, { hint: 'try again' })

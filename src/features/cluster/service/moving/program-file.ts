@@ -54,11 +54,14 @@ async function load(importFile: Import): Promise<Loaded> {
     throw new StackError('ERR_BAD_CONFIG', `the service ${path} exports no function start()`, {
       hint: 'write: export function start({ host, names, store, state }) { return { services: [...] } }',
     })
-  return { path, module: thatSaysWhere(module as ServiceModule, whereThrown), changedMs: changeOf(path) }
+  return { path, module: withErrorLocation(module as ServiceModule, whereThrown), changedMs: changeOf(path) }
 }
 
 /** Wraps a module so that errors from its `start()` name the file and the line. */
-const thatSaysWhere = (module: ServiceModule, whereThrown: ImportedFile['whereThrown']): ServiceModule => ({
+const withErrorLocation = (
+  module: ServiceModule,
+  whereThrown: ImportedFile['whereThrown'],
+): ServiceModule => ({
   ...(module.stateVersion === undefined ? {} : { stateVersion: module.stateVersion }),
   start: async context => {
     try {

@@ -19,7 +19,7 @@ export async function startPrograms(
   { host, find, importFile, forService, network, addresses }: ServiceContext,
 ): Promise<RunningService> {
   const { options, running } = find(naming)!
-  const place = {
+  const context = {
     store: running.store,
     names: running.names,
     node: running.label,
@@ -32,7 +32,7 @@ export async function startPrograms(
   const services = loaded.map(
     ([name, port, file]) =>
       new HostedService({
-        ...place,
+        ...context,
         name,
         port,
         module: file.module,

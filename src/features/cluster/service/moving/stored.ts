@@ -16,7 +16,7 @@ import {
 } from './moving-types.ts'
 
 /** Prefix of the keys that record where services run. */
-export const PLACES = 'service/'
+export const INDEXES = 'service/'
 /** Most bytes of all sessions and replies that are handed over; a value holds at most 1 MiB. */
 const SESSIONS_BYTES = 1_000_000
 /** Upper bounds on the bytes of a session and of a call, not counting the reply. */
@@ -34,7 +34,7 @@ export interface ServiceKeys {
 }
 
 export function serviceKeys(service: string): ServiceKeys {
-  const prefix = `${PLACES}${service}/`
+  const prefix = `${INDEXES}${service}/`
   const kept = `service-state/${service}/`
   return {
     prefix,
@@ -46,14 +46,14 @@ export function serviceKeys(service: string): ServiceKeys {
   }
 }
 
-export const storedPlace = (xdr: XdrBytes, node: string, trouble = ''): Uint8Array =>
+export const storedPlacement = (xdr: XdrBytes, node: string, trouble = ''): Uint8Array =>
   xdr.encode(storedPlaceXdr, { format: 1, place: { node, trouble: cut(trouble) } })
 
 /** Truncates an error text to fit. A character takes at most three bytes. */
 const cut = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)
 
 /** @returns null if this version cannot read it */
-export function readStoredPlace(xdr: XdrBytes, value: Uint8Array): Place | null {
+export function readStoredPlacement(xdr: XdrBytes, value: Uint8Array): Place | null {
   try {
     return xdr.decode(storedPlaceXdr, value).place
   } catch {
@@ -78,14 +78,14 @@ export function readState(xdr: XdrBytes, value: Uint8Array): State {
 export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): Uint8Array {
   let left = SESSIONS_BYTES
   const fitting = saved.slice(0, SESSIONS).flatMap(({ calls, ...session }) => {
-    const kept = calls.map(({ reply, ...call }) => {
+    const retained = calls.map(({ reply, ...call }) => {
       const isKept = reply !== null && reply.length <= REPLY_BYTES
       return { ...call, reply: isKept ? reply : new Uint8Array(0) }
     })
-    const bytes = kept.reduce((sum, { reply }) => sum + CALL_BYTES + reply.length, SESSION_BYTES)
-    if (bytes > left || kept.length > CALLS) return []
+    const bytes = retained.reduce((sum, { reply }) => sum + CALL_BYTES + reply.length, SESSION_BYTES)
+    if (bytes > left || retained.length > CALLS) return []
     left -= bytes
-    return [{ ...session, calls: kept }]
+    return [{ ...session, calls: retained }]
   })
   return xdr.encode(storedSessionsXdr, { format: 1, sessions: fitting })
 }

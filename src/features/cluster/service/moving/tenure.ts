@@ -2,7 +2,7 @@
 
 import { madeAt } from '../../../../distributed/cluster/steps.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
-import type { KeptLease } from '../../../../distributed/store/lease/lease.ts'
+import type { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { serviceKeys } from './stored.ts'
 
@@ -12,16 +12,16 @@ export class Tenure {
   private readonly name: string
   private hasEnded = false
 
-  constructor(name: string, store: StoreClient, number: bigint, kept: KeptLease) {
+  constructor(name: string, store: StoreClient, number: bigint, lease: RenewedLease) {
     this.name = name
-    this.store = StoreClient.fenced(store, kept.grant, {
+    this.store = StoreClient.fenced(store, lease.grant, {
       compares: [madeAt(serviceKeys(name).running, number)],
       hasEnded: () => this.hasEnded,
       message: `this instance of ${name} has ended, and another one may run`,
     })
     const { signal } = this.controller
-    if (kept.signal.aborted) this.controller.abort(kept.signal.reason)
-    kept.signal.addEventListener('abort', () => this.controller.abort(kept.signal.reason), { signal })
+    if (lease.signal.aborted) this.controller.abort(lease.signal.reason)
+    lease.signal.addEventListener('abort', () => this.controller.abort(lease.signal.reason), { signal })
   }
 
   get signal(): AbortSignal {

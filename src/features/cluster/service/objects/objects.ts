@@ -35,7 +35,7 @@ const TTL_MS = 10_000
 const TTL_MS_MIN = 100
 const TTL_MS_MAX = 3_600_000
 /** Number of expiry checks within an object's time to live. */
-const LOOKS = 4
+const CHECKS_PER_TTL = 4
 
 /**
  * Remote objects that programs pass to each other by reference. It serves the objects that this program exports, and
@@ -75,8 +75,8 @@ export class Objects {
   private readonly holder: Uint8Array
   private readonly peers = new Map<string, ObjectPeer>()
   private readonly xdr = new XdrBytes()
-  private readonly look = new Timer(now => this.expire(now))
-  private lookedAt = 0 as Instant
+  private readonly expiryTimer = new Timer(now => this.expire(now))
+  private checkedAt = 0 as Instant
   private isClosed = false
 
   private constructor(host: SocketHost, { address, ttlMs = TTL_MS }: ObjectsOptions) {
@@ -147,7 +147,7 @@ export class Objects {
       'export(calculatorV1Service({ ... }))',
     )
     const key = this.exported.add(services, after(this.now, milliseconds(this.ttlMs)), onGone)
-    if (!this.look.armed) this.lookLater()
+    if (!this.expiryTimer.armed) this.scheduleExpiry()
     const { address, port } = this
     return this.xdr.encode(objectReferenceXdr, { format: 1, place: { address, port, key } })
   }
@@ -187,23 +187,26 @@ export class Objects {
     return { ttlMs: this.ttlMs, areThere: keys.map(key => this.exported.hold(key, name, until)) }
   }
 
-  private lookLater(): void {
-    this.lookedAt = this.now
-    this.host.runtime.timers.arm(this.look, after(this.lookedAt, milliseconds(this.ttlMs / LOOKS)))
+  private scheduleExpiry(): void {
+    this.checkedAt = this.now
+    this.host.runtime.timers.arm(
+      this.expiryTimer,
+      after(this.checkedAt, milliseconds(this.ttlMs / CHECKS_PER_TTL)),
+    )
   }
 
   private expire(now: Instant): void {
-    const isLate = now > after(this.look.at, milliseconds(this.ttlMs / LOOKS))
-    if (isLate) this.exported.wake(this.lookedAt, after(now, milliseconds(this.ttlMs)))
+    const isLate = now > after(this.expiryTimer.at, milliseconds(this.ttlMs / CHECKS_PER_TTL))
+    if (isLate) this.exported.wake(this.checkedAt, after(now, milliseconds(this.ttlMs)))
     this.exported.expire(now)
-    if (this.exported.size > 0) this.lookLater()
+    if (this.exported.size > 0) this.scheduleExpiry()
   }
 
   /** Removes this program's objects, and releases all that it holds. */
   async close(): Promise<void> {
     if (this.isClosed) return
     this.isClosed = true
-    this.host.runtime.timers.cancel(this.look)
+    this.host.runtime.timers.cancel(this.expiryTimer)
     this.exported.close()
     // Let releases made just before this call go out.
     await Promise.resolve()

@@ -63,6 +63,6 @@ async function checkPart(
 function showVerdict(out: Output, file: string, { sentence, failure }: CheckVerdict): void {
   if (failure === null) return out.line(`  ${out.style('green', 'ok  ')} ${sentence}`)
   out.line(`  ${out.style('red', 'FAIL')} ${sentence}`)
-  const place = failure.line === undefined ? '' : `${file}:${failure.line}: `
-  out.line(`${place}${failure.message}`.trimEnd().replace(/^/gm, '       '))
+  const location = failure.line === undefined ? '' : `${file}:${failure.line}: `
+  out.line(`${location}${failure.message}`.trimEnd().replace(/^/gm, '       '))
 }

@@ -109,12 +109,12 @@ describe.skipIf(!compiled)(titled('cli/course', why), () => {
   )
 
   it('does not take process.exit(0) for a pass, and bounds the output', async () => {
-    const said = await check(
+    const messages = await check(
       SOLUTION.replace('// The hole begins.', "process.stdout.write('x'.repeat(20_000)); process.exit(0)"),
     )
-    expect(said.code).toBe(3)
-    expect(said.stdout).toMatch(/FAIL a packet has the header.*\n.*never calls process\.exit\n/)
-    expect(said.stderr).toMatch(/^x{16384}\n\(further output is left out\)\n$/)
+    expect(messages.code).toBe(3)
+    expect(messages.stdout).toMatch(/FAIL a packet has the header.*\n.*never calls process\.exit\n/)
+    expect(messages.stderr).toMatch(/^x{16384}\n\(further output is left out\)\n$/)
   })
 
   it('notices a wait without end, with no time limit', async () => {

@@ -19,7 +19,7 @@ import { EXIT_DONE, EXIT_FAILED } from '../../../../tools/cli/exit-codes.ts'
 import { throughNode } from '../../../shared/cli/remote/node-calls.ts'
 
 const WAIT_MS = 30_000
-const LOOK_MS = 100
+const POLL_MS = 100
 /** Timeout in ms after which a node counts as stalled. */
 const ANSWER_MS = 1_000
 /** Time in ms allowed for all members to learn the winner after it is elected. */
@@ -70,7 +70,7 @@ class Watch {
   ): Promise<Answers> {
     let endsAt = performance.now() + waitMs
     for (let isWon = false; ;) {
-      const answers = await this.look()
+      const answers = await this.poll()
       for (const step of this.timeline.take(answers)) if (step.election === election) onStep(step)
       const all = [...answers.values()]
       const knows = (one: Progress): boolean => one.election > election || one.winner !== NOBODY
@@ -82,11 +82,11 @@ class Watch {
       // Keep polling while the timeline holds back its latest steps, which it does until the next round of queries.
       const isReported = !this.timeline.isWaiting || lateMs >= NEWS_MS
       if (signal.aborted || ((isOver || lateMs >= 0) && isReported)) return answers
-      if (!isOver) await delay(LOOK_MS, undefined, { signal }).catch(() => {})
+      if (!isOver) await delay(POLL_MS, undefined, { signal }).catch(() => {})
     }
   }
 
-  private async look(): Promise<Answers> {
+  private async poll(): Promise<Answers> {
     const question = this.timeline.ask()
     const answers = new Map<string, Progress>()
     await Promise.all(

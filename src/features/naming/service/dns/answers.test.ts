@@ -58,8 +58,8 @@ interface Reply {
 function read(bytes: Uint8Array): Reply {
   let extended = 0
   let at = u16(bytes, 4) === 0 ? HEADER_BYTES : skipName(bytes, HEADER_BYTES, bytes.length) + 4
-  const sections = [6, 8, 10].map(place =>
-    Array.from({ length: u16(bytes, place) }, () => {
+  const sections = [6, 8, 10].map(index =>
+    Array.from({ length: u16(bytes, index) }, () => {
       const { name, next } = readName(bytes, at, 0, bytes.length)!
       const size = u16(bytes, next + 8)
       if (u16(bytes, next) === TYPE.OPT) extended = bytes[next + 4]!

@@ -2,7 +2,7 @@
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { CacheLeases } from '../cache/service.ts'
 import { afterChange, NfsFailure } from '../failure.ts'
-import { syncPlace } from '../file/host-files.ts'
+import { syncPathDescriptor } from '../file/host-files.ts'
 import { fattr3Xdr, Nfsstat3 } from '../protocol/nfs3-types.ts'
 import type { CallTarget, NfsSite } from '../site.ts'
 import {
@@ -76,6 +76,6 @@ async function set(file: CallTarget, { mask, access, defaults }: AclLists): Prom
   if (mask & HAS_ACCESS) await writeAcl(file.caller, file.fd, 'access', fromWire(access))
   // Linux removes a default list by leaving it out.
   if (file.stats().isDirectory()) await writeAcl(file.caller, file.fd, 'default', fromWire(defaults))
-  await afterChange(syncPlace(file.fd))
+  await afterChange(syncPathDescriptor(file.fd))
   return { status: Nfsstat3.NFS3_OK, attributes: attributesOf(file) }
 }

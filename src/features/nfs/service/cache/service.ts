@@ -50,11 +50,11 @@ export class CacheLeases implements CacheV1Service {
     this.quietUntil = this.in(termMs)
     this.table.onChange = () => this.wakeAll()
     this.arm()
-    void this.lookBack()
+    void this.awaitFormerLeases()
   }
 
   /** Makes changes wait out any leases that a directory's previous server granted. */
-  private async lookBack(): Promise<void> {
+  private async awaitFormerLeases(): Promise<void> {
     const marks = [...this.site.exports.values()].map(({ directory }) =>
       stat(join(directory, LEASES_FILE)).catch(() => null),
     )

@@ -12,10 +12,10 @@ import { Nfsstat3 } from '../protocol/nfs3-types.ts'
 import type { ThreadChoice } from '../spot.ts'
 
 /** Bytes of a file in one block: whole pages, which the kernel copies fastest. */
-const PIECE_BYTES = 64 * 1024
+const CHUNK_BYTES = 64 * 1024
 /** How long a read waits for a free block, and how often it checks. */
 const WAIT_MS = 5_000
-const LOOK_MS = 1
+const POLL_MS = 1
 
 export interface ReadBytes {
   /** The data; null if no bytes were read. */
@@ -30,7 +30,7 @@ export interface ReadBytes {
  */
 export async function readBlocks(
   runtime: Runtime,
-  spot: ThreadChoice,
+  location: ThreadChoice,
   fd: number,
   offset: number,
   count: number,
@@ -39,7 +39,7 @@ export async function readBlocks(
   const head = allocate(runtime, count) ?? (await allocateLater(runtime, count))
   let length: number
   try {
-    length = await readInto(spot, fd, views(head), offset)
+    length = await readInto(location, fd, views(head), offset)
   } catch (error) {
     freemsg(head)
     throw error
@@ -47,12 +47,12 @@ export async function readBlocks(
   return { mp: trimmed(head, length), length }
 }
 
-function readInto(spot: ThreadChoice, fd: number, pieces: Uint8Array[], offset: number): Promise<number> {
-  return spot.call(
-    () => readvSync(fd, pieces, offset),
+function readInto(location: ThreadChoice, fd: number, chunks: Uint8Array[], offset: number): Promise<number> {
+  return location.call(
+    () => readvSync(fd, chunks, offset),
     () =>
       new Promise((resolve, reject) =>
-        readv(fd, pieces, offset, (error, bytes) => (error === null ? resolve(bytes) : reject(error))),
+        readv(fd, chunks, offset, (error, bytes) => (error === null ? resolve(bytes) : reject(error))),
       ),
   )
 }
@@ -65,7 +65,7 @@ function allocate({ arena }: Runtime, count: number): Mblk | null {
   let head: Mblk | null = null
   let tail: Mblk | null = null
   for (let left = count; left > 0;) {
-    const size = Math.min(left, PIECE_BYTES)
+    const size = Math.min(left, CHUNK_BYTES)
     const block: Mblk | null = arena.spares(size) ? allocb(arena, size) : null
     if (block === null) return head
     block.wptr += size
@@ -81,7 +81,7 @@ async function allocateLater(runtime: Runtime, count: number): Promise<Mblk> {
   const { clock } = runtime
   const end = after(clock.now(), milliseconds(WAIT_MS))
   while (clock.now() < end) {
-    await delay(runtime, LOOK_MS)
+    await delay(runtime, POLL_MS)
     const head = allocate(runtime, count)
     if (head !== null) return head
   }
@@ -89,10 +89,10 @@ async function allocateLater(runtime: Runtime, count: number): Promise<Mblk> {
 }
 
 function views(mp: Mblk): Uint8Array[] {
-  const pieces: Uint8Array[] = []
+  const chunks: Uint8Array[] = []
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
-    pieces.push(bp.dblk.bytes.subarray(bp.rptr, bp.wptr))
-  return pieces
+    chunks.push(bp.dblk.bytes.subarray(bp.rptr, bp.wptr))
+  return chunks
 }
 
 /** @param mp - consumed @returns its first `length` bytes */
@@ -113,23 +113,23 @@ function trimmed(mp: Mblk, length: number): Mblk | null {
 
 /**
  * @param user - the user whose quota counts, and for whom the kernel clears set-ID bits
- * @param pieces - the bytes to write, in place
+ * @param chunks - the bytes to write, in place
  * @returns the number of bytes written: fewer than given if the disk fills up
  * @throws as write(2), if none was written
  */
-export async function writePieces(
-  spot: ThreadChoice,
+export async function writeChunks(
+  location: ThreadChoice,
   user: Identity,
   fd: number,
-  pieces: Uint8Array[],
+  chunks: Uint8Array[],
   offset: number,
 ): Promise<number> {
   let written = 0
-  let rest = pieces
+  let rest = chunks
   while (rest.length > 0) {
     let bytes: number
     try {
-      bytes = await spot.make(fileCalls.write(user, fd, rest, offset + written))
+      bytes = await location.make(fileCalls.write(user, fd, rest, offset + written))
     } catch (error) {
       if (written > 0) return written
       throw error
@@ -141,11 +141,11 @@ export async function writePieces(
   return written
 }
 
-function behind(pieces: Uint8Array[], bytes: number): Uint8Array[] {
+function behind(chunks: Uint8Array[], bytes: number): Uint8Array[] {
   let skip = bytes
   let at = 0
-  while (at < pieces.length && skip >= pieces[at]!.length) skip -= pieces[at++]!.length
-  const rest = pieces.slice(at)
+  while (at < chunks.length && skip >= chunks[at]!.length) skip -= chunks[at++]!.length
+  const rest = chunks.slice(at)
   if (skip > 0) rest[0] = rest[0]!.subarray(skip)
   return rest
 }

@@ -2,7 +2,7 @@
 import { open } from 'node:fs/promises'
 import { betweenHoles, dataAfter } from './holes.ts'
 
-const PIECE = 1024 * 1024
+const CHUNK = 1024 * 1024
 /** Smallest hole of most file systems, in bytes. */
 const BLOCK = 4_096
 
@@ -10,15 +10,15 @@ const BLOCK = 4_096
 export async function copySparse(source: Buffer, target: Buffer, check: () => void): Promise<void> {
   await using from = await open(source, 'r')
   await using to = await open(target, 'w', 0o600)
-  const piece = Buffer.allocUnsafe(PIECE)
+  const chunk = Buffer.allocUnsafe(CHUNK)
   let size = 0
   for (;;) {
     check()
     size = await dataAfter(from, size)
-    const { bytesRead } = await from.read(piece, 0, PIECE, size)
+    const { bytesRead } = await from.read(chunk, 0, CHUNK, size)
     if (bytesRead === 0) break
-    for (const { begin, end } of betweenHoles(piece.subarray(0, bytesRead), BLOCK))
-      for (let at = begin; at < end;) at += (await to.write(piece, at, end - at, size + at)).bytesWritten
+    for (const { begin, end } of betweenHoles(chunk.subarray(0, bytesRead), BLOCK))
+      for (let at = begin; at < end;) at += (await to.write(chunk, at, end - at, size + at)).bytesWritten
     size += bytesRead
   }
   await to.truncate(size)

@@ -9,7 +9,7 @@ import { type BigIntStats, constants, openSync } from 'node:fs'
 import { copyFile, link, lstat, mkdir, readdir, symlink, unlink } from 'node:fs/promises'
 import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import { copySparse } from './copy-sparse.ts'
-import { itself, PLACE, statsOf, syncPlace, withFile } from './host-files.ts'
+import { itself, PLACE, statsOf, syncPathDescriptor, withFile } from './host-files.ts'
 
 /** Maximum attempts to copy a file that changes during the copy. */
 const TRIES = 3
@@ -141,7 +141,7 @@ function copyAttributes(from: number, to: Buffer, stats: BigIntStats): Promise<v
       await fileCalls.chmod(OWN_IDENTITY, fd, Number(stats.mode) & 0o7777).later()
     }
     await fileCalls.setTimes(OWN_IDENTITY, fd, timeOf(stats.atimeNs), timeOf(stats.mtimeNs)).later()
-    await syncPlace(fd)
+    await syncPathDescriptor(fd)
   })
 }
 

@@ -57,7 +57,7 @@ export const syncData = (fd: number): Promise<void> => finished(fdatasync, fd)
  * Like `sync`, for an `O_PATH` descriptor. Skips links, sockets and devices, which cannot be opened for syncing; the
  * kernel writes them soon anyway.
  */
-export async function syncPlace(fd: number): Promise<void> {
+export async function syncPathDescriptor(fd: number): Promise<void> {
   const stats = fstatSync(fd)
   if (stats.isFile() || stats.isDirectory()) await withFile(reopen(fd, READING), sync)
 }

@@ -25,7 +25,7 @@ import type { Changing, ExportPath } from '../site.ts'
 export const LOCKS = 'nfs-lock/'
 export const LOCK_CALLERS = 'nfs-callers/'
 /** Polling interval while waiting for other clients' changes to finish, in ms. */
-const LOOK_MS = 5
+const POLL_MS = 5
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 200
 
@@ -172,7 +172,7 @@ export class FileLocks implements Mirrored {
    */
   private async grant(path: string, { lock, revision, lease }: Known): Promise<void> {
     const before = this.changesOf(path, lock)
-    while (before.some(change => this.changing.has(change))) await delay(this.time, LOOK_MS)
+    while (before.some(change => this.changing.has(change))) await delay(this.time, POLL_MS)
     if (this.locks.get(path)?.revision !== revision) return
     const value = this.xdr.encode(storedLockXdr, { format: 1, lock: { ...lock, isGranted: true } })
     const key = LOCKS + keyAsText(path)

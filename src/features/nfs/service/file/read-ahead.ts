@@ -25,7 +25,7 @@ interface Ahead {
 export class ReadAhead {
   private readonly runtime: Runtime
   /** By {@link CallTarget.id}. */
-  private readonly pieces = new Map<string, Ahead>()
+  private readonly chunks = new Map<string, Ahead>()
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -35,9 +35,9 @@ export class ReadAhead {
   read(target: CallTarget, offset: number, count: number): Promise<ReadBytes> {
     const { id, use, exported } = target
     return withFile(target.openContent(READING), async fd => {
-      const ahead = this.pieces.get(id)
+      const ahead = this.chunks.get(id)
       const isNext = ahead === undefined ? offset === 0 : ahead.offset === offset
-      this.pieces.delete(id)
+      this.chunks.delete(id)
       const { changes } = use
       let result = (await ahead?.bytes) ?? null
       if (
@@ -63,15 +63,15 @@ export class ReadAhead {
 
   /** Drops a file's read-ahead piece. */
   forget(id: string): void {
-    void this.pieces.get(id)?.bytes.then(free)
-    this.pieces.delete(id)
+    void this.chunks.get(id)?.bytes.then(free)
+    this.chunks.delete(id)
   }
 
   /** Frees the pieces that were never requested. */
   async clear(): Promise<void> {
-    const pieces = [...this.pieces.values()]
-    this.pieces.clear()
-    for (const { bytes } of pieces) free(await bytes)
+    const chunks = [...this.chunks.values()]
+    this.chunks.clear()
+    for (const { bytes } of chunks) free(await bytes)
   }
 
   private begin(target: CallTarget, offset: number, count: number, mark: string): void {
@@ -81,8 +81,8 @@ export class ReadAhead {
         return readBlocks(this.runtime, target.exported.reads, fd, offset, count)
       })
     this.forget(target.id)
-    this.pieces.set(target.id, { offset, count, mark, bytes: read().catch(() => null) })
-    if (this.pieces.size > FILES_MAX) this.forget(this.pieces.keys().next().value!)
+    this.chunks.set(target.id, { offset, count, mark, bytes: read().catch(() => null) })
+    if (this.chunks.size > FILES_MAX) this.forget(this.chunks.keys().next().value!)
   }
 
   /** Resolves once the stack has sent its pending output, so that the client gets its reply first. */

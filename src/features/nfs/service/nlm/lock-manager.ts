@@ -114,7 +114,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     const status = await this.about(lock, context, reclaim, async target => {
       const server = local === null ? '' : formatAddress(local).replace(/^::ffff:/, '')
       if (!(await this.hosts.add({ address, server })) || this.isClosed) return LockStatus.DENIED_NOLOCKS
-      this.dropEarlierLives(address, lock.callerName, state)
+      this.dropEarlierIncarnations(address, lock.callerName, state)
       const owner = this.held.open(target, address, lock, exclusive, state)
       if (owner === null) return LockStatus.DENIED_NOLOCKS
       owner.requests++
@@ -166,7 +166,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   }
 
   statusNotify({ name, state }: nlm.Restart, context: RpcContext): void {
-    if (this.site.serves(context)) this.dropEarlierLives(clientAddress(context.peer), name, state)
+    if (this.site.serves(context)) this.dropEarlierIncarnations(clientAddress(context.peer), name, state)
   }
 
   private about(
@@ -201,7 +201,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   }
 
   /** Releases the locks that a host held before it restarted. Its name may come with or without the domain. */
-  private dropEarlierLives(address: string, name: string, state: number): void {
+  private dropEarlierIncarnations(address: string, name: string, state: number): void {
     const short = (text: string): string | undefined => text.toLowerCase().split('.')[0]
     const isEarlier = (owner: LockOwner): boolean =>
       owner.state !== state && owner.address === address && short(owner.hostName) === short(name)

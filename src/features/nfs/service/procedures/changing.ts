@@ -7,7 +7,7 @@ import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { fileCalls, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import { nfsTimeOf } from '../attributes.ts'
 import { afterChange, type FailedStatus, NfsFailure } from '../failure.ts'
-import { syncPlace } from '../file/host-files.ts'
+import { syncPathDescriptor } from '../file/host-files.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Nfsstat3, type NfsV3Service } from '../protocol/nfs3-types.ts'
 import { type CallTarget, type NfsSite, wccOf } from '../site.ts'
@@ -26,7 +26,7 @@ export function changingProcedures(
       directory.needName(name, onDots, true)
       directory.begin()
       await fileCalls.unlink(directory.caller, directory.fd, name, isDir).later()
-      await afterChange(syncPlace(directory.fd))
+      await afterChange(syncPathDescriptor(directory.fd))
       return { dirWcc: directory.wcc }
     }
     return site.result(dir, context, act, directory => ({ dirWcc: wccOf(directory) }))
@@ -74,7 +74,7 @@ async function setattr(
   file.needChangeable()
   file.begin()
   await setAttributes(file, newAttributes)
-  await afterChange(syncPlace(file.fd))
+  await afterChange(syncPathDescriptor(file.fd))
   return { objWcc: file.wcc }
 }
 
@@ -89,6 +89,6 @@ async function move(source: CallTarget, from: string, target: CallTarget, to: st
   // Look up the new name so that the tree remembers it, which saves a search. Another call may have removed it already.
   const moved = await target.lookUp(to, OWN_IDENTITY).catch(() => null)
   moved?.release()
-  await afterChange(syncPlace(target.fd))
-  if (!isWithin) await afterChange(syncPlace(source.fd))
+  await afterChange(syncPathDescriptor(target.fd))
+  if (!isWithin) await afterChange(syncPathDescriptor(source.fd))
 }

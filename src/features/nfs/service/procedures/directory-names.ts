@@ -29,7 +29,7 @@ export interface Named {
   readonly hash: number
 }
 
-interface KeptNames {
+interface CachedNames {
   /** When the directory last changed; empty if that was too recent to rule out a further change. */
   readonly stamp: string
   readonly names: Promise<readonly Named[]>
@@ -45,7 +45,7 @@ interface ListingCursor {
 
 export class DirectoryNames {
   /** A read is entered when it begins, so that a slow one cannot replace a later one. */
-  private readonly kept = new BoundedMap<string, KeptNames>(DIRECTORIES_MAX)
+  private readonly cached = new BoundedMap<string, CachedNames>(DIRECTORIES_MAX)
   private lastOffset = 0
 
   /** Finds where a listing goes on. @param cookie - 0 begins a listing */
@@ -54,19 +54,19 @@ export class DirectoryNames {
     const { mtimeNs, ctimeNs } = directory.stats()
     const stamp = `${mtimeNs} ${ctimeNs}`
     const isSettled = BigInt(Date.now()) * 1_000_000n - ctimeNs > SETTLE_NS
-    const kept = this.kept.get(id)
-    if (kept !== undefined) {
-      this.kept.setNewest(id, kept)
-      const place = await kept.names.then(
-        names => placeBehind(names, cookie),
+    const cached = this.cached.get(id)
+    if (cached !== undefined) {
+      this.cached.setNewest(id, cached)
+      const cursor = await cached.names.then(
+        names => cursorAfter(names, cookie),
         () => null,
       )
-      if (place !== null && (kept.stamp === stamp || place.offset > 0)) return place
+      if (cursor !== null && (cached.stamp === stamp || cursor.offset > 0)) return cursor
     }
     const names = readNames(directory)
-    this.kept.setNewest(id, { stamp: isSettled ? stamp : '', names })
-    const place = placeBehind(await names, cookie)
-    if (kept === undefined || cookie === 0n) return place
+    this.cached.setNewest(id, { stamp: isSettled ? stamp : '', names })
+    const place = cursorAfter(await names, cookie)
+    if (cached === undefined || cookie === 0n) return place
     this.lastOffset = (this.lastOffset % OFFSET_MAX) + 1
     return { ...place, offset: this.lastOffset }
   }
@@ -79,7 +79,7 @@ export function cookieAt(names: readonly Named[], index: number, offset: number)
   return BigInt(hash + offset < next ? hash + offset : hash)
 }
 
-function placeBehind(names: readonly Named[], cookie: bigint): ListingCursor {
+function cursorAfter(names: readonly Named[], cookie: bigint): ListingCursor {
   let [from, high] = [0, names.length]
   while (from < high) {
     const middle = (from + high) >> 1

@@ -6,7 +6,7 @@ import { type BigIntStats, constants } from 'node:fs'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { type FileCall, fileCalls, nullIf, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import { afterChange, NfsFailure } from '../failure.ts'
-import { syncPlace } from '../file/host-files.ts'
+import { syncPathDescriptor } from '../file/host-files.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Createmode3, Ftype3, Nfsstat3, type NfsV3Service, TimeHow } from '../protocol/nfs3-types.ts'
 import { attributesIn, type CallTarget, type NfsSite, wccOf } from '../site.ts'
@@ -39,7 +39,7 @@ export function makingProcedures(
       directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
       directory.begin()
       const made = await act(directory)
-      await afterChange(syncPlace(directory.fd))
+      await afterChange(syncPathDescriptor(directory.fd))
       return { ...made, dirWcc: directory.wcc }
     }
     return site.result(dir, context, change, directory => ({ dirWcc: wccOf(directory) }))
@@ -115,7 +115,7 @@ async function create(directory: CallTarget, name: string, how: nfs.CREATE3args[
       found.needChangeable()
       found.begin()
       await setAttributes(found, { ...NOTHING_SET, size: wanted.size })
-      await afterChange(syncPlace(found.fd))
+      await afterChange(syncPathDescriptor(found.fd))
     }
     return describe(found)
   })
@@ -155,7 +155,7 @@ function complete(
       const mode = (uid.setIt || gid.setIt) && file.stats.isFile() ? wanted.mode : NOTHING_SET.mode
       const size = wanted.size.setIt && wanted.size.size > 0 ? wanted.size : NOTHING_SET.size
       await setAttributes(made, { ...wanted, uid, gid, size, mode })
-      await syncPlace(made.fd)
+      await syncPathDescriptor(made.fd)
       return describe(made)
     } catch (error) {
       const remove = fileCalls.unlink(caller, directory.fd, name, file.stats.isDirectory())

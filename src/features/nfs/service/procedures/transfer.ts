@@ -5,7 +5,7 @@
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrOpaque } from '../../../../distributed/rpc/xdr/index.ts'
 import { NfsFailure } from '../failure.ts'
-import { writePieces } from '../file/blocks.ts'
+import { writeChunks } from '../file/blocks.ts'
 import { READING, reopen, sync, syncData, WRITING, withFile } from '../file/host-files.ts'
 import { ReadAhead } from '../file/read-ahead.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
@@ -59,7 +59,7 @@ export class NfsTransfer {
         // Open the file for writing only during this call: while it is open, it cannot be executed (ETXTBSY).
         const written = await withFile(target.openContent(WRITING), async fd => {
           target.begin()
-          const bytes = await writePieces(
+          const bytes = await writeChunks(
             target.exported.writes,
             target.caller,
             fd,

@@ -11,7 +11,7 @@ export const STAGGER_MS = 300
 
 /** One address, and its answer so far. */
 interface Asked<P> {
-  readonly place: P
+  readonly endpoint: P
   state: 'pending' | 'answered' | 'failed'
   /** Null unless the node has named its store. */
   found: FoundStore | null
@@ -25,15 +25,15 @@ interface Asked<P> {
  * first address if none answers
  */
 export async function chooseAmong<P extends MemberAddress>(
-  places: readonly P[],
-  ask: (place: P, onFound: (found: FoundStore) => void) => Promise<unknown>,
-): Promise<{ readonly place: P; readonly found: FoundStore | null }> {
+  endpoints: readonly P[],
+  ask: (endpoint: P, onFound: (found: FoundStore) => void) => Promise<unknown>,
+): Promise<{ readonly endpoint: P; readonly found: FoundStore | null }> {
   const began = performance.now()
-  const all = places.map((place): Asked<P> => ({ place, state: 'pending', found: null }))
+  const all = endpoints.map((endpoint): Asked<P> => ({ endpoint, state: 'pending', found: null }))
   let wake = (): void => {}
   const calls = all.map(async one => {
     try {
-      await ask(one.place, found => {
+      await ask(one.endpoint, found => {
         if (found.cluster !== '0') one.found = found
       })
       one.state = 'answered'
@@ -51,7 +51,8 @@ export async function chooseAmong<P extends MemberAddress>(
     const leastMs = !isMost ? AGREE_MS : all[0]!.state === 'pending' ? STAGGER_MS : 0
     const leftMs = answeredAt + Math.max(leastMs, 2 * (answeredAt - began)) - performance.now()
     if (leastMs === 0 || leftMs <= 0 || all.every(({ state }) => state !== 'pending')) {
-      if (other !== undefined && (other === all[0] || !isMost)) throw mixedStores(chosen.place, other.place)
+      if (other !== undefined && (other === all[0] || !isMost))
+        throw mixedStores(chosen.endpoint, other.endpoint)
       return chosen
     }
     let timer: NodeJS.Timeout | undefined
@@ -68,9 +69,9 @@ function compare<P extends MemberAddress>(all: readonly Asked<P>[]) {
   const answered = all.filter(({ state }) => state === 'answered')
   const chosen = answered.find(({ found }) => found !== null) ?? answered[0]!
   const { cluster, members = [] } = chosen.found ?? {}
-  const own = all.filter(({ place, found }) =>
+  const own = all.filter(({ endpoint, found }) =>
     found === null
-      ? members.some(({ address, port }) => address === place.address && port === place.port)
+      ? members.some(({ address, port }) => address === endpoint.address && port === endpoint.port)
       : found.cluster === cluster,
   )
   const other = all.find(({ found }) => cluster !== undefined && found !== null && found.cluster !== cluster)

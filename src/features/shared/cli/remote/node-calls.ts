@@ -103,8 +103,8 @@ function refused(line: Extract<RpcCallLine, { kind: 'failed' }> | null, service:
     const reason = why.replace(/^the server denied the call: /, '')
     return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
   }
-  const place = service.address === undefined ? '' : ` at ${service.address}`
-  return new UnansweredCall('ERR_HOST', `the ${service.name}${place} did not answer: ${why}`, {
+  const endpoint = service.address === undefined ? '' : ` at ${service.address}`
+  return new UnansweredCall('ERR_HOST', `the ${service.name}${endpoint} did not answer: ${why}`, {
     mayHaveRun: line.outcome === 'unknown' || line.status === 'SYSTEM_ERR' || line.status === 'SUCCESS',
     hint: hintAfter(line, service),
     status: line.status,

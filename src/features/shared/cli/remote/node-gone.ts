@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 
-const LOOK_MS = 500
+const POLL_MS = 500
 /** Time in ms after which a node counts as gone. Its registrations expire after the same time. */
 const GONE_MS = 10_000
 
@@ -16,12 +16,12 @@ export function whenGone(client: ControlClient, enough: AbortSignal, goneMs = GO
   const { path } = client
   const gone = new AbortController()
   let seenAt = performance.now()
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     if (await client.isRunning()) seenAt = performance.now()
     else if (!existsSync(dirname(path)) || performance.now() - seenAt >= goneMs)
       gone.abort(new StackError('ERR_NOT_FOUND', `the node at ${path} has ended`))
   }
-  const looking = setInterval(() => void look(), LOOK_MS)
+  const looking = setInterval(() => void poll(), POLL_MS)
   for (const end of [enough, gone.signal])
     end.addEventListener('abort', () => clearInterval(looking), { once: true })
   return gone.signal

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
 import { asTooOld } from '../../../../distributed/rpc/unknown-procedure.ts'
 import { isAway, isNotLeading } from '../../../../distributed/store/client/away.ts'
-import type { WayToLeader } from '../../../../distributed/store/client/group.ts'
+import type { LeaderCaller } from '../../../../distributed/store/client/group.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
 import {
   type Change,
@@ -27,7 +27,7 @@ import { chooseAmong, STAGGER_MS } from './given-addresses.ts'
 import { CALL_MS, type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
 import { Misdirected, OwnStore } from './own-store.ts'
 import { type StoreAddress, throughKernel } from './store-address.ts'
-import { wayToLeader } from './way-to-leader.ts'
+import { leaderCaller } from './way-to-leader.ts'
 
 /** Timeout in ms of a watch call. Longer than the time for which the store holds a watch open. */
 const WATCH_MS = 45_000
@@ -35,7 +35,7 @@ const WATCH_MS = 45_000
 const PAUSE_MS = 100
 const LEADERLESS_MS = 5_000
 /** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 const SILENT_MS = 3_000
 /** Shorter timeout in ms for a renewal if other members are known, so that a ten-second lease survives the failover. */
 const SILENT_RENEWAL_MS = 1_000
@@ -64,7 +64,7 @@ export class NodeStoreCaller implements RpcCaller {
   private readonly control: ControlClient | null
   private readonly signal: AbortSignal
   private readonly env: CommandHost['env']
-  private readonly places: readonly NodeService[]
+  private readonly endpoints: readonly NodeService[]
   /** The member that is asked first: the named node, or the first listed member that answered. */
   private home: NodeService
   /** Whether one of several members has answered. */
@@ -82,24 +82,24 @@ export class NodeStoreCaller implements RpcCaller {
    */
   constructor(
     control: ControlClient | null,
-    place: StoreTarget,
+    target: StoreTarget,
     signal: AbortSignal,
     env: CommandHost['env'] = {},
   ) {
     this.env = env
     this.control = control
     this.signal = signal
-    this.group = place.group ?? STORE
-    this.places =
-      'addresses' in place
-        ? place.addresses.map(one => ({
+    this.group = target.group ?? STORE
+    this.endpoints =
+      'addresses' in target
+        ? target.addresses.map(one => ({
             ...this.group,
-            hint: place.group?.hint ?? place.hint,
-            ...(typeof one === 'string' ? { address: one, port: place.port } : one),
+            hint: target.group?.hint ?? target.hint,
+            ...(typeof one === 'string' ? { address: one, port: target.port } : one),
           }))
-        : [{ ...this.group, ...place }]
-    this.home = this.places[0]!
-    this.isFound = this.places.length === 1
+        : [{ ...this.group, ...target }]
+    this.home = this.endpoints[0]!
+    this.isFound = this.endpoints.length === 1
   }
 
   async call<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
@@ -117,7 +117,7 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   private async atLeader<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
-    for (let end: number | null = null, left = this.places.length; ; left--) {
+    for (let end: number | null = null, left = this.endpoints.length; ; left--) {
       try {
         const answer = await this.once(procedure, value)
         end ??= performance.now() + LEADERLESS_MS
@@ -139,19 +139,19 @@ export class NodeStoreCaller implements RpcCaller {
     const isFinal = error instanceof UnansweredCall && !mayRepeat
     if (isFinal || !isAway(error) || this.signal.aborted) throw error
     if (this.leader === null) {
-      if (!mayMove || this.places.length === 1) throw error
+      if (!mayMove || this.endpoints.length === 1) throw error
       this.isFound = false
     }
     this.leader = null
   }
 
   /** For callers that follow the leader themselves. */
-  get way(): WayToLeader {
-    return this.wayWith(this.group.apiOf)
+  get link(): LeaderCaller {
+    return this.linkWith(this.group.apiOf)
   }
 
   /** Like {@link way}, with another client of the group's RPC program. */
-  wayWith<Api>(apiOf: (rpc: RpcCaller) => Api) {
+  linkWith<Api>(apiOf: (rpc: RpcCaller) => Api) {
     const api = apiOf({ call: this.once.bind(this) })
     return {
       call: <T>(_waitsFor: string, act: (api: Api) => Promise<T>) => act(api),
@@ -176,7 +176,7 @@ export class NodeStoreCaller implements RpcCaller {
 
   /** False too if the member does not answer soon, or is too old to tell. */
   hasHungDisk({ address, port }: MemberTold): Promise<boolean> {
-    return this.at({ ...this.group, address, port }, this.silence(LOOK_MS))
+    return this.at({ ...this.group, address, port }, this.silence(POLL_MS))
       .call(diskProcedures.hangs, undefined)
       .catch(() => false)
   }
@@ -206,10 +206,10 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   private wayTo(named: NodeService): Promise<NodeService | null> {
-    return wayToLeader({
-      ...{ named, given: this.places, home: this.home, signal: this.signal },
+    return leaderCaller({
+      ...{ named, given: this.endpoints, home: this.home, signal: this.signal },
       limitMs: Math.max(LEADERLESS_MS, 2 * this.callMs),
-      members: (place, signal) => this.group.apiOf(this.at(place, signal)).members(),
+      members: (endpoint, signal) => this.group.apiOf(this.at(endpoint, signal)).members(),
     })
   }
 
@@ -218,31 +218,31 @@ export class NodeStoreCaller implements RpcCaller {
     return AbortSignal.timeout(Math.ceil(Math.max(ms, 2 * this.callMs)))
   }
 
-  private at(place: NodeService, until: AbortSignal): RpcCaller {
-    return this.through(this.group === STORE ? this.own.checked(place) : place, until)
+  private at(endpoint: NodeService, until: AbortSignal): RpcCaller {
+    return this.through(this.group === STORE ? this.own.checked(endpoint) : endpoint, until)
   }
 
-  private through(place: NodeService, until: AbortSignal): RpcCaller {
+  private through(endpoint: NodeService, until: AbortSignal): RpcCaller {
     const signal = AbortSignal.any([this.signal, until])
     return this.control === null
-      ? throughKernel(place, signal, this.env)
-      : throughNode(this.control, place, signal)
+      ? throughKernel(endpoint, signal, this.env)
+      : throughNode(this.control, endpoint, signal)
   }
 
   /** Selects the store, and its first member that answers. */
   private async choose(): Promise<void> {
     const chosen = new AbortController()
     try {
-      const { place, found } = await chooseAmong(
-        this.places.map(place => ({ ...place, address: place.address! })),
-        (place, onFound) =>
-          this.through({ ...place, store: { cluster: 0n, onFound } }, chosen.signal).call(
+      const { endpoint, found } = await chooseAmong(
+        this.endpoints.map(endpoint => ({ ...endpoint, address: endpoint.address! })),
+        (endpoint, onFound) =>
+          this.through({ ...endpoint, store: { cluster: 0n, onFound } }, chosen.signal).call(
             storeV1Procedures.leader,
             undefined,
           ),
       )
-      if (found !== null) this.own.checked(place).store!.onFound(found)
-      this.home = place
+      if (found !== null) this.own.checked(endpoint).store!.onFound(found)
+      this.home = endpoint
       this.isFound = true
     } finally {
       chosen.abort()
@@ -252,10 +252,10 @@ export class NodeStoreCaller implements RpcCaller {
   /** Selects the first member that answers, so that later calls do not wait for one that is down. */
   private async find(): Promise<void> {
     const found = new AbortController()
-    const answers = this.places.map(async (place, index) => {
+    const answers = this.endpoints.map(async (endpoint, index) => {
       await delay(index * STAGGER_MS, undefined, { signal: found.signal })
-      await this.at(place, found.signal).call(this.group.leader, undefined)
-      return place
+      await this.at(endpoint, found.signal).call(this.group.leader, undefined)
+      return endpoint
     })
     try {
       this.home = await Promise.any(answers)
@@ -280,7 +280,7 @@ export class NodeStoreCaller implements RpcCaller {
     }
     const searched = new AbortController()
     try {
-      this.home = await this.own.search(this.places, place => this.through(place, searched.signal))
+      this.home = await this.own.search(this.endpoints, endpoint => this.through(endpoint, searched.signal))
     } finally {
       searched.abort()
     }
@@ -291,12 +291,12 @@ export class NodeStoreCaller implements RpcCaller {
 
   private async send<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
     if (!this.isFound) await (this.own.isKnown || this.group !== STORE ? this.find() : this.choose())
-    const place = this.leader ?? this.home
+    const endpoint = this.leader ?? this.home
     const leave = new AbortController()
-    const caller = this.at(place, leave.signal)
-    if (!isRepeatable(procedure) || place.address === undefined) return caller.call(procedure, value)
+    const caller = this.at(endpoint, leave.signal)
+    if (!isRepeatable(procedure) || endpoint.address === undefined) return caller.call(procedure, value)
     const isRenewal = procedure.name === storeV1Procedures.renew.name
-    const looking = setInterval(() => void this.look(place, leave, isRenewal), LOOK_MS)
+    const looking = setInterval(() => void this.pollLeader(endpoint, leave, isRenewal), POLL_MS)
     try {
       return await caller.call(procedure, value)
     } catch (error) {
@@ -310,22 +310,22 @@ export class NodeStoreCaller implements RpcCaller {
    * Asks `home` whether another member leads. To a waiting call, a dead or disconnected leader looks the same as a
    * leader with nothing to report.
    */
-  private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
+  private async pollLeader(endpoint: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
     const { home } = this
-    const isAlone = this.places.length === 1
+    const isAlone = this.endpoints.length === 1
     const reported = await this.at(home, this.silence(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS))
       .call(storeV1Procedures.leader, undefined)
       .catch(error => {
-        if (home === place && isAlone && error instanceof StackError && error.code === 'ERR_ACCESS')
+        if (home === endpoint && isAlone && error instanceof StackError && error.code === 'ERR_ACCESS')
           leave.abort(error)
         return null
       })
     if (reported === null && !isAlone) this.isFound = false
-    if (reported === null && (home === place || !isAlone))
+    if (reported === null && (home === endpoint || !isAlone))
       leave.abort(
         new StackError('ERR_CONN_ABORTED', `the ${this.group.name} does not answer`, { hint: home.hint }),
       )
-    else if (reported !== null && home !== place && reported.address !== place.address)
+    else if (reported !== null && home !== endpoint && reported.address !== endpoint.address)
       leave.abort(new StackError('ERR_CONN_ABORTED', 'another member leads'))
   }
 }

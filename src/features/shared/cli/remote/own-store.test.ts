@@ -48,9 +48,9 @@ it.each([false, true])('calls reach only the first store and its successor (kern
   let store!: StoreClient
   await serving('own', async () => {
     const control = kernel ? null : new ControlClient(resolveNode('n1', env))
-    const place = kernel ? { addresses: ['127.0.0.1'], port, hint: '' } : { node: 'n1', port }
+    const endpoint = kernel ? { addresses: ['127.0.0.1'], port, hint: '' } : { node: 'n1', port }
     store = new StoreClient(
-      new StoreV1Client(new NodeStoreCaller(control, place, new AbortController().signal, env)),
+      new StoreV1Client(new NodeStoreCaller(control, endpoint, new AbortController().signal, env)),
     )
     await store.put('name', 'own')
     expect((await kv('save', backup)).code).toBe(0)

@@ -16,7 +16,7 @@ import type { NodeService } from './node-calls.ts'
 /** Time for which another store that is empty counts as a temporary failure, in ms. */
 const UNLOADED_MS = 30_000
 /** Pause between two searches while members may yet return, in ms. */
-const AGAIN_MS = 250
+const RETRY_MS = 250
 
 /** A call was not sent, because another store has the address. */
 export class Misdirected extends StackError {
@@ -46,7 +46,7 @@ export class OwnStore {
   }
 
   /** Returns `place` with the check that keeps calls from other stores. */
-  checked(place: NodeService): NodeService {
+  checked(endpoint: NodeService): NodeService {
     const own = this.used[0] ?? 0n
     const onFound: NonNullable<NodeService['store']>['onFound'] = found => {
       const cluster = BigInt(found.cluster)
@@ -60,7 +60,7 @@ export class OwnStore {
       this.members = found.members
       this.unloadedAt = null
     }
-    return { ...place, store: { cluster: own, onFound } }
+    return { ...endpoint, store: { cluster: own, onFound } }
   }
 
   /**
@@ -68,27 +68,32 @@ export class OwnStore {
    * @returns a place of the own store, or else of a successor
    * @throws StoreRefusal `other-store`; StackError `ERR_BUSY` if a later search may succeed
    */
-  async search(given: readonly NodeService[], at: (place: NodeService) => RpcCaller): Promise<NodeService> {
+  async search(
+    given: readonly NodeService[],
+    at: (endpoint: NodeService) => RpcCaller,
+  ): Promise<NodeService> {
     const end = performance.now() + ABSENT_MS
     for (;;) {
-      const place = await this.searchOnce(given, at, end)
-      if (place !== null) return place
-      await delay(AGAIN_MS)
+      const endpoint = await this.searchOnce(given, at, end)
+      if (endpoint !== null) return endpoint
+      await delay(RETRY_MS)
     }
   }
 
   /** @returns null if a successor answers, but members may return at other addresses until `end` */
   private async searchOnce(
     given: readonly NodeService[],
-    at: (place: NodeService) => RpcCaller,
+    at: (endpoint: NodeService) => RpcCaller,
     end: number,
   ): Promise<NodeService | null> {
-    const places = [...given, ...this.members.map(member => ({ ...given[0]!, ...member }))]
+    const endpoints = [...given, ...this.members.map(member => ({ ...given[0]!, ...member }))]
     const [own] = this.used
     const errors: unknown[] = []
     try {
       return await Promise.any(
-        places.map(place => new StoreV1Client(at(this.checked(place))).leader().then(() => place)),
+        endpoints.map(endpoint =>
+          new StoreV1Client(at(this.checked(endpoint))).leader().then(() => endpoint),
+        ),
       )
     } catch (error) {
       errors.push(...(error as AggregateError).errors)
@@ -99,24 +104,24 @@ export class OwnStore {
     )
     if (ofMember !== undefined) throw ofMember
     const strangers = await Promise.all(
-      places.flatMap((place, index) => {
+      endpoints.flatMap((endpoint, index) => {
         const error = errors[index]
         if (!(error instanceof Misdirected)) return []
         const { cluster } = error
-        const api = new StoreV1Client(at({ ...place, store: { cluster, onFound() {} } }))
-        return [kindOf(api, this.used).then(kind => ({ place, cluster, kind }))]
+        const api = new StoreV1Client(at({ ...endpoint, store: { cluster, onFound() {} } }))
+        return [kindOf(api, this.used).then(kind => ({ place: endpoint, cluster, kind }))]
       }),
     )
-    const heir = strangers.find(({ kind }) => kind === 'successor')
-    if (heir !== undefined) {
+    const successor = strangers.find(({ kind }) => kind === 'successor')
+    if (successor !== undefined) {
       const isEverywhere =
-        strangers.filter(({ cluster }) => cluster === heir.cluster).length === places.length
+        strangers.filter(({ cluster }) => cluster === successor.cluster).length === endpoints.length
       if (!isEverywhere && performance.now() < end) return null
-      if (this.used[0] === own) this.used = usedAfterMove(this.used, heir.cluster)
-      return heir.place
+      if (this.used[0] === own) this.used = usedAfterMove(this.used, successor.cluster)
+      return successor.place
     }
     if (strangers.length === 0) throw errors[0]
-    const [{ place, cluster }] = strangers as [(typeof strangers)[0]]
+    const [{ place: serviceAddress, cluster }] = strangers as [(typeof strangers)[0]]
     if (strangers.some(({ kind }) => kind === 'loading'))
       throw new StackError('ERR_BUSY', 'another store answers there, which is being loaded from a backup')
     this.unloadedAt ??= performance.now()
@@ -127,7 +132,10 @@ export class OwnStore {
       throw new StackError('ERR_BUSY', 'another store answers there, which may yet be restored from a backup')
     throw new OtherStore(
       own!,
-      { place: { address: place.address ?? place.node!, port: place.port }, cluster },
+      {
+        endpoint: { address: serviceAddress.address ?? serviceAddress.node!, port: serviceAddress.port },
+        cluster,
+      },
       false,
     )
   }

@@ -80,15 +80,15 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
         signal.throwIfAborted()
         if (!(cause instanceof RpcError) || cause.code === 'ERR_BAD_ARGUMENT') throw cause
         const why = cause.why()
-        const place = `${service.address} port ${port}`
+        const endpoint = `${service.address} port ${port}`
         if (cause.code === 'ERR_ACCESS')
-          throw new StackError(cause.code, `the ${name} at ${place}: ${why}`, {
+          throw new StackError(cause.code, `the ${name} at ${endpoint}: ${why}`, {
             cause,
             hint: accessHint(cause, env),
           })
         throw cause.outcome === 'refused'
-          ? new StackError(cause.code, `no ${name} is reached at ${place}: ${why}`, { cause, hint })
-          : new UnansweredCall('ERR_HOST', `the ${name} at ${place} did not answer: ${why}`, {
+          ? new StackError(cause.code, `no ${name} is reached at ${endpoint}: ${why}`, { cause, hint })
+          : new UnansweredCall('ERR_HOST', `the ${name} at ${endpoint} did not answer: ${why}`, {
               cause,
               hint: hintAfter(cause, service),
               mayHaveRun: cause.mayHaveRun,

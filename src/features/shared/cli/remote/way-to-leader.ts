@@ -19,32 +19,32 @@ interface LeaderQuery {
   /** A follower names a dead leader too, until its election timeout. */
   readonly limitMs: number
   readonly signal: AbortSignal
-  members(place: NodeService, signal: AbortSignal): Promise<MembersTold>
+  members(endpoint: NodeService, signal: AbortSignal): Promise<MembersTold>
 }
 
 /**
  * @returns the first address at which the leader answers; null if `home` no longer follows it
  * @throws StackError `ERR_HOST_UNREACHABLE`
  */
-export async function wayToLeader(search: LeaderQuery): Promise<NodeService | null> {
+export async function leaderCaller(search: LeaderQuery): Promise<NodeService | null> {
   const { named, given, home } = search
   const done = new AbortController()
   const signal = AbortSignal.any([search.signal, done.signal])
   let leader = 'its leader'
   let cause: unknown
-  const poll = async (place: NodeService): Promise<NodeService | null> => {
+  const poll = async (endpoint: NodeService): Promise<NodeService | null> => {
     for (; ; await delay(PAUSE_MS, undefined, { signal }))
       try {
-        const { stage, members } = await search.members(place, signal)
-        if (place === named || stage === MemberStage.LEADING) return place
-        if (place !== home) continue
+        const { stage, members } = await search.members(endpoint, signal)
+        if (endpoint === named || stage === MemberStage.LEADING) return endpoint
+        if (endpoint !== home) continue
         const member = members.find(({ leads, address }) => leads && address === named.address)
         if (member === undefined) return null
         leader = `its leader ${member.name}`
       } catch (error) {
-        if (place !== named) continue
+        if (endpoint !== named) continue
         // The call itself will report the denial.
-        if (error instanceof StackError && error.code === 'ERR_ACCESS') return place
+        if (error instanceof StackError && error.code === 'ERR_ACCESS') return endpoint
         cause = error
       }
   }

@@ -7,7 +7,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 
 /** Uptime in ms by which a node, and the nodes started with it, have finished registering with the store. */
 const YOUNG_MS = 4_000
-const LOOK_MS = 50
+const POLL_MS = 50
 
 export interface StartupWait {
   /** Uptime of the node that was asked. */
@@ -17,18 +17,18 @@ export interface StartupWait {
   readonly leastMs?: number
 }
 
-/** Retries `look` while its target is missing but may appear soon. @throws any error from `look` */
+/** Retries `poll` while its target is missing but may appear soon. @throws any error from `poll` */
 export async function findSoon<T>(
   { uptimeSeconds, signal, leastMs = 0 }: StartupWait,
-  look: () => Promise<T>,
+  poll: () => Promise<T>,
 ): Promise<T> {
   const end = performance.now() + Math.max(YOUNG_MS - uptimeSeconds * 1_000, leastMs)
   for (;;)
     try {
-      return await look()
+      return await poll()
     } catch (error) {
       const isMissing = error instanceof StackError && error.code === 'ERR_NOT_FOUND'
       if (!isMissing || performance.now() >= end || signal.aborted) throw error
-      await delay(LOOK_MS)
+      await delay(POLL_MS)
     }
 }

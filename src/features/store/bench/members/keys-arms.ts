@@ -18,37 +18,45 @@ interface Kept extends ArmProcess {
 }
 
 export function storeKeysArm(site: BenchSite, keys: number): Arm {
-  const place = memberSite(site, 'keys')
+  const peerSite = memberSite(site, 'keys')
   const folder = (name: string): string => join(site.directory, `keys-${name}`)
-  const store = new StoreProcess(place, { folder: folder('s'), stack: stackOf(place, 1), isMember: true })
-  const caller = new StoreProcess(place, { folder: folder('c'), stack: stackOf(place, 0), hasNoStore: true })
-  return keysArm('store', 'Putnext store', { store, caller, place: { addresses: ['10.78.1.2'] }, keys })
+  const store = new StoreProcess(peerSite, {
+    folder: folder('s'),
+    stack: stackOf(peerSite, 1),
+    isMember: true,
+  })
+  const caller = new StoreProcess(peerSite, {
+    folder: folder('c'),
+    stack: stackOf(peerSite, 0),
+    hasNoStore: true,
+  })
+  return keysArm('store', 'Putnext store', { store, caller, endpoints: { addresses: ['10.78.1.2'] }, keys })
 }
 
 export function etcdKeysArm(site: BenchSite, keys: number): Arm {
-  const place = memberSite(site, 'etcdkeys')
-  const store = new EtcdProcess(place, 0, join(site.directory, 'keys-etcd'), 1)
-  const caller = new StoreProcess(place, { folder: join(site.directory, 'keys-e'), hasNoStore: true })
-  return keysArm('etcd', 'etcd', { store, caller, place: { ports: [ETCD_PORT] }, keys })
+  const peerSite = memberSite(site, 'etcdkeys')
+  const store = new EtcdProcess(peerSite, 0, join(site.directory, 'keys-etcd'), 1)
+  const caller = new StoreProcess(peerSite, { folder: join(site.directory, 'keys-e'), hasNoStore: true })
+  return keysArm('etcd', 'etcd', { store, caller, endpoints: { ports: [ETCD_PORT] }, keys })
 }
 
 interface Candidate {
   readonly store: Kept
   readonly caller: StoreProcess
-  readonly place: MemberEndpoints
+  readonly endpoints: MemberEndpoints
   readonly keys: number
 }
 
-function keysArm(name: string, title: string, { store, caller, place, keys }: Candidate): Arm {
+function keysArm(name: string, title: string, { store, caller, endpoints, keys }: Candidate): Arm {
   const ask = (question: StoreQuestion): Promise<unknown> => caller.ask(question, LONG_MS)
   let isFilled = false
   const run = async (): Promise<Readonly<Record<string, number>>> => {
-    if (!isFilled) await ask({ ask: 'grpc-fill', keys, ...place })
+    if (!isFilled) await ask({ ask: 'grpc-fill', keys, ...endpoints })
     isFilled = true
     await store.stop()
     const start = performance.now()
     await store.start()
-    await ask({ ask: 'grpc-get', key: keys - 1, ...place })
+    await ask({ ask: 'grpc-get', key: keys - 1, ...endpoints })
     const ms = performance.now() - start
     return { [AGAIN]: ms, [RESIDENT]: residentBytes(store.pid) * 1e-6 }
   }

@@ -55,22 +55,22 @@ export const stackOf = ({ namespace }: PeerSite, number: number): StackOptions =
 })
 
 export function memberSite(site: BenchSite, label: string): PeerSite {
-  const place = site.namespace(label)
-  setSysctl(place.shim, place.namespace, 'net.ipv4.ip_forward', 1)
+  const peerSite = site.namespace(label)
+  setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.ip_forward', 1)
   // Lift the limit of one ICMP unreachable per second: this benchmark stops a node every other second.
-  setSysctl(place.shim, place.namespace, 'net.ipv4.icmp_ratelimit', 0)
-  return place
+  setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.icmp_ratelimit', 0)
+  return peerSite
 }
 
 /** @param counts - numbers of clients, each of which gives a figure */
 function commitsArm(
-  { members, caller, place }: Members,
+  { members, caller, endpoints }: Members,
   { name, title }: Pick<Arm, 'name' | 'title'>,
   ask: 'members' | 'machine' | 'grpc' | 'etcd',
   counts: readonly number[] = CLIENTS,
 ): Arm {
   const perSecond = async (clients: number, seconds: number, warmupSeconds = 0, isTrial = true) => {
-    const question = { ask, ...place, clients, seconds, warmupSeconds, isTrial } as StoreQuestion
+    const question = { ask, ...endpoints, clients, seconds, warmupSeconds, isTrial } as StoreQuestion
     return (await caller.ask<FlightResult>(question, limitMsOf({ seconds, warmupSeconds }) + READY_MS))
       .perSecond
   }
@@ -94,19 +94,23 @@ function commitsArm(
 export interface Members {
   readonly members: readonly SuspendedProcess[]
   readonly caller: StoreProcess
-  readonly place: MemberEndpoints
+  readonly endpoints: MemberEndpoints
 }
 
 /** Our members, each on its own stack, and their clients on a separate stack. */
 export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
-  const place = memberSite(site, label)
+  const peerSite = memberSite(site, label)
   const folder = (number: number): string => join(site.directory, `${label}${number}`)
   const members = NUMBERS.map(number => {
-    const own = { folder: folder(number), stack: stackOf(place, number), isMember: true }
-    return new StoreProcess(place, { ...own, ...more })
+    const own = { folder: folder(number), stack: stackOf(peerSite, number), isMember: true }
+    return new StoreProcess(peerSite, { ...own, ...more })
   })
-  const caller = new StoreProcess(place, { folder: folder(0), stack: stackOf(place, 0), hasNoStore: true })
-  return { members, caller, place: { addresses: ADDRESSES } }
+  const caller = new StoreProcess(peerSite, {
+    folder: folder(0),
+    stack: stackOf(peerSite, 0),
+    hasNoStore: true,
+  })
+  return { members, caller, endpoints: { addresses: ADDRESSES } }
 }
 
 export const membersArm = (site: BenchSite): Arm =>
@@ -157,7 +161,7 @@ export const etcdFailoverArm = (site: BenchSite): Arm =>
   endingLeaders(etcdsOf(site, 'lostetcd'), 'etcd', 'etcd')
 
 function endingLeaders(
-  { members, caller, place }: Members,
+  { members, caller, endpoints }: Members,
   name: string,
   title: string,
   trials = TRIALS,
@@ -166,9 +170,9 @@ function endingLeaders(
     const pauses: number[] = []
     for (let trial = 0; trial < trials; trial++) {
       // A restarted member must first read and apply its log.
-      await caller.ask({ ask: 'settled', ...place }, READY_MS)
-      const leader = await caller.ask<number>({ ask: 'leader', ...place }, READY_MS)
-      const pause = caller.ask<number>({ ask: 'pause', pid: members[leader]!.pid, ...place }, READY_MS)
+      await caller.ask({ ask: 'settled', ...endpoints }, READY_MS)
+      const leader = await caller.ask<number>({ ask: 'leader', ...endpoints }, READY_MS)
+      const pause = caller.ask<number>({ ask: 'pause', pid: members[leader]!.pid, ...endpoints }, READY_MS)
       await delay(BEFORE_MS)
       await members[leader]!.stop()
       pauses.push(await pause)
@@ -180,16 +184,16 @@ function endingLeaders(
 }
 
 export class EtcdProcess implements ArmProcess {
-  private readonly place: PeerSite
+  private readonly site: PeerSite
   private readonly number: number
   private readonly folder: string
   private readonly count: number
   private child: ChildProcess | null = null
 
   /** @param count - number of members in the cluster */
-  constructor(place: PeerSite, number: number, folder: string, count = MEMBERS) {
+  constructor(site: PeerSite, number: number, folder: string, count = MEMBERS) {
     this.count = count
-    this.place = place
+    this.site = site
     this.number = number
     this.folder = folder
   }
@@ -215,7 +219,7 @@ export class EtcdProcess implements ArmProcess {
       'log-level': 'error',
     }
     const words = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
-    this.child = spawnIn(this.place, 'etcd', words, { stdio: 'ignore' })
+    this.child = spawnIn(this.site, 'etcd', words, { stdio: 'ignore' })
   }
 
   async stop(): Promise<void> {
@@ -225,14 +229,14 @@ export class EtcdProcess implements ArmProcess {
 
 /** Debian's etcd on the kernel's loopback, driven by a gRPC client fast enough to saturate it. */
 function etcdsOf(site: BenchSite, label: string): Members {
-  const place = memberSite(site, label)
+  const peerSite = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i)
   // Keep etcd's files between rounds, as for our stores.
   const members = numbers.map(
-    number => new EtcdProcess(place, number, join(site.directory, `${label}${number}`)),
+    number => new EtcdProcess(peerSite, number, join(site.directory, `${label}${number}`)),
   )
-  const caller = new StoreProcess(place, { folder: join(site.directory, label), hasNoStore: true })
-  return { members, caller, place: { ports: numbers.map(number => ETCD_PORT + number) } }
+  const caller = new StoreProcess(peerSite, { folder: join(site.directory, label), hasNoStore: true })
+  return { members, caller, endpoints: { ports: numbers.map(number => ETCD_PORT + number) } }
 }
 
 export const etcdArm = (site: BenchSite): Arm =>

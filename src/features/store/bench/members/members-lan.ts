@@ -64,8 +64,8 @@ function armOf(
 }
 
 export function tunMembersArm(site: BenchSite): Arm {
-  const { members, caller, place } = storesOf(site, 'oftun')
-  const addresses = 'addresses' in place ? place.addresses : []
+  const { members, caller, endpoints } = storesOf(site, 'oftun')
+  const addresses = 'addresses' in endpoints ? endpoints.addresses : []
   return armOf('tun', 'three stores over TUN devices', members, caller, addresses)
 }
 
@@ -136,12 +136,12 @@ class Segment {
   /** Creates a namespace with an interface on this segment. */
   place(name: string): PeerSite {
     const { fabric, label, site } = this
-    const place = site.namespace(`${label}${name}`)
+    const peerSite = site.namespace(`${label}${name}`)
     site.control(fabric.namespace, control => {
-      control.createVeth(name, { name: DEVICE, namespace: place.namespace, up: true }, { up: true })
+      control.createVeth(name, { name: DEVICE, namespace: peerSite.namespace, up: true }, { up: true })
       control.setMaster(name, 'lan')
     })
-    return place
+    return peerSite
   }
 
   member(number: number, stack: StackOptions): StoreProcess {

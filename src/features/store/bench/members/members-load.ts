@@ -92,7 +92,7 @@ export async function foundMembers(host: SocketHost, addresses: readonly string[
   }
 }
 
-export const localPlaces = (ports: readonly number[]): MemberAddress[] =>
+export const localEndpoints = (ports: readonly number[]): MemberAddress[] =>
   ports.map(port => ({ address: '127.0.0.1', port }))
 
 /** Time for which calls go on after the first one that the next leader has answered, in ms. */
@@ -133,12 +133,12 @@ export function etcdPutsAnywhere(ports: readonly number[]): OneCall {
 }
 
 /** Timeout per request in ms, because a member without a leader leaves requests pending. */
-const PATIENCE_MS = 50
+const TIMEOUT_MS = 50
 
 async function withinTime<T>(answer: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('too late')), PATIENCE_MS)
+    timer = setTimeout(() => reject(new Error('too late')), TIMEOUT_MS)
   })
   return Promise.race([answer, late]).finally(() => clearTimeout(timer))
 }
@@ -149,9 +149,11 @@ export async function grpcPuts(
   members: readonly MemberAddress[],
   clients: number,
 ): Promise<OneCall> {
-  const place = await grpcLeader(host, members)
+  const endpoint = await grpcLeader(host, members)
   const count = Math.ceil(clients / CLIENTS_A_CONNECTION)
-  const connections = await Promise.all(Array.from({ length: count }, () => GrpcClient.connect(host, place)))
+  const connections = await Promise.all(
+    Array.from({ length: count }, () => GrpcClient.connect(host, endpoint)),
+  )
   let number = 0
   return () => {
     const key = grpcKey(number % KEYS)
@@ -205,7 +207,7 @@ export async function grpcGet(
 /** Resolves when all members have the same applied index. */
 export async function grpcSettled(host: SocketHost, members: readonly MemberAddress[]): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
-    const applied = await Promise.all(members.map(place => appliedAt(host, place)))
+    const applied = await Promise.all(members.map(endpoint => appliedAt(host, endpoint)))
     if (Math.max(...applied) === Math.min(...applied)) return
     await delay(RETRY_MS)
   }
@@ -213,9 +215,9 @@ export async function grpcSettled(host: SocketHost, members: readonly MemberAddr
 }
 
 /** @returns the member's applied index, or NaN if it does not answer */
-async function appliedAt(host: SocketHost, place: MemberAddress): Promise<number> {
+async function appliedAt(host: SocketHost, endpoint: MemberAddress): Promise<number> {
   try {
-    const client = await GrpcClient.connect(host, place)
+    const client = await GrpcClient.connect(host, endpoint)
     const { raftAppliedIndex } = await client.call(maintenanceMethods.status, {})
     client.close()
     return Number(raftAppliedIndex)
@@ -229,12 +231,12 @@ export async function grpcLeader(
   members: readonly MemberAddress[],
 ): Promise<MemberAddress> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
-    for (const place of members)
+    for (const endpoint of members)
       try {
-        const client = await GrpcClient.connect(host, place)
+        const client = await GrpcClient.connect(host, endpoint)
         const { leader, header } = await client.call(maintenanceMethods.status, {})
         client.close()
-        if (leader !== 0n && leader === header?.memberId) return place
+        if (leader !== 0n && leader === header?.memberId) return endpoint
       } catch {
         // The member is still starting.
       }

@@ -20,17 +20,17 @@ const AWAY_SECONDS = 6
 const BEFORE_SECONDS = 8
 
 export function returnArm(site: BenchSite): Arm {
-  const { members, caller, place: found } = storesOf(site, 'return')
-  const place = found as Extract<MemberEndpoints, { readonly addresses: unknown }>
+  const { members, caller, endpoints: found } = storesOf(site, 'return')
+  const endpoint = found as Extract<MemberEndpoints, { readonly addresses: unknown }>
   let isFilled = false
   const rate = async (seconds = 1): Promise<number> => {
-    const question = { ask: 'members', clients: CLIENTS, seconds, warmupSeconds: 0, ...place } as const
+    const question = { ask: 'members', clients: CLIENTS, seconds, warmupSeconds: 0, ...endpoint } as const
     return (await caller.ask<FlightResult>(question, LONG_MS)).perSecond
   }
   const run = async (): Promise<Readonly<Record<string, number>>> => {
-    if (!isFilled) await caller.ask({ ask: 'fill-members', ...FILL, ...place }, LONG_MS)
+    if (!isFilled) await caller.ask({ ask: 'fill-members', ...FILL, ...endpoint }, LONG_MS)
     isFilled = true
-    const away = ((await caller.ask<number>({ ask: 'leader', ...place }, LONG_MS)) + 1) % members.length
+    const away = ((await caller.ask<number>({ ask: 'leader', ...endpoint }, LONG_MS)) + 1) % members.length
     await members[away]!.stop()
     await rate(AWAY_SECONDS)
     const before: number[] = []
@@ -39,7 +39,7 @@ export function returnArm(site: BenchSite): Arm {
     await members[away]!.start()
     const rates: number[] = []
     do rates.push(await rate())
-    while (!(await caller.ask<boolean>({ ask: 'has-all', member: away, ...place }, LONG_MS)))
+    while (!(await caller.ask<boolean>({ ask: 'has-all', member: away, ...endpoint }, LONG_MS)))
     const took = (performance.now() - start) / 1_000
     return { [SHARE]: median(rates) / median(before), [SECONDS]: took }
   }

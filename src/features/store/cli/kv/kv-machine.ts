@@ -23,7 +23,7 @@ function transferOf(invocation: GroupInvocation): BackupTransfer {
     machine: machine!,
     disk: DISK,
     path: args.required('FOLDER'),
-    way: storeCallerOf(invocation, signal, undefined, called).wayWith(rpc => new MachineV1Client(rpc)),
+    link: storeCallerOf(invocation, signal, undefined, called).linkWith(rpc => new MachineV1Client(rpc)),
     newId: () => randomBytes(8).readBigInt64BE(),
     signal,
     log: text => out.note(text),

@@ -74,8 +74,11 @@ it('kv save leaves out the changes of an open savepoint, also from a survivor', 
 it('kv save refuses a store that is too old to report its savepoints', async () => {
   const missing = RpcStatusError.accepted(PROC_UNAVAIL)
   const spy = vi.spyOn(StoreService.prototype, 'savepoints').mockRejectedValue(missing)
-  const said = await node.run(['kv', 'save', 'n1', path('older')]).finally(() => spy.mockRestore())
-  expect(said).toMatchObject({ code: 1, stderr: expect.stringMatching(/too old\n.*one release at a time/) })
+  const messages = await node.run(['kv', 'save', 'n1', path('older')]).finally(() => spy.mockRestore())
+  expect(messages).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/too old\n.*one release at a time/),
+  })
 })
 
 it('a backup has one revision, although savepoints grow and end between its pages', async () => {

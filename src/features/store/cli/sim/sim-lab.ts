@@ -170,11 +170,11 @@ export const simReplay: CommandRun = async invocation => {
   const { topology, seconds } = campaign
   const path = args.string('history')
   if (path !== undefined) checkWritable(path)
-  const say = (text: string): void => (args.flag('view') ? out.detail(text) : out.note(text))
+  const log = (text: string): void => (args.flag('view') ? out.detail(text) : out.note(text))
   const result = await out.waitFor(
     `running seed ${seed}`,
     // A run cannot be stopped, but it has nothing outside this process. So Ctrl-C need not wait for it.
-    unlessAborted(runCampaign(features, topology, seed, { seconds, faults, say }), invocation.signal),
+    unlessAborted(runCampaign(features, topology, seed, { seconds, faults, log }), invocation.signal),
   )
   if (path !== undefined) replaceFile(path, formatHistory(result.history))
   printResult(out, result)

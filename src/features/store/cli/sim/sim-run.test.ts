@@ -21,11 +21,11 @@ describe('cli/sim-lab', () => {
   it('sim run LAB: a line for each seed, and the history of the last', async () => {
     const history = join(folder, 'h.jsonl')
     const line = ['sim', 'run', STORES, '--seeds', '1-2', '--seconds', '0.5', '--history', history]
-    const said = await runLine(PROGRAM, line)
-    expect(said.code).toBe(0)
-    expect(said.stdout).toMatch(/^seed 1: ok, \d+ faults, \d+ operations, .+\nseed 2: ok, .+\n$/)
+    const messages = await runLine(PROGRAM, line)
+    expect(messages.code).toBe(0)
+    expect(messages.stdout).toMatch(/^seed 1: ok, \d+ faults, \d+ operations, .+\nseed 2: ok, .+\n$/)
     const events = parseHistory(readFileSync(history, 'utf8'))
-    expect(said.stdout).toContain(`${events.filter(({ type }) => type === 'invoke').length} operations`)
+    expect(messages.stdout).toContain(`${events.filter(({ type }) => type === 'invoke').length} operations`)
   })
 
   it('sim run takes its seeds and its shard from the environment', async () => {
@@ -93,8 +93,8 @@ describe('cli/sim-run', () => {
     ['sim run tcp --seeds x', 'is not a seed'],
     ['sim run tcp --seeds 9-1', 'write: --seeds 1-9'],
   ])('%s: exit code 2', async (line, text) => {
-    const said = await runLine(PROGRAM, line)
-    expect(said.code).toBe(2)
-    expect(said.stderr).toContain(text)
+    const messages = await runLine(PROGRAM, line)
+    expect(messages.code).toBe(2)
+    expect(messages.stderr).toContain(text)
   })
 })

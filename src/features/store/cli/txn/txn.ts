@@ -27,7 +27,7 @@ export const txnList: CommandRun = async invocation => {
     state: STAGES[txn.stage],
     ...(txn.stage === OpenStage.IN_DOUBT ? {} : { decision: txn.isCommitted ? 'commit' : 'abort' }),
     ageSeconds: txn.ageMs / 1_000,
-    ...(txn.stage === OpenStage.TELLING ? {} : { coordinator: placeOf(txn) }),
+    ...(txn.stage === OpenStage.TELLING ? {} : { coordinator: endpointOf(txn) }),
     keys: txn.keys.map(keyText),
     keyCount: txn.keyCount,
     evidence: txn.evidence,
@@ -45,7 +45,7 @@ export const txnList: CommandRun = async invocation => {
 }
 
 /** Formats the coordinator. A replicated store has a name but no single address. */
-const placeOf = ({ coordinator: { name, address, port } }: OpenTxn): string =>
+const endpointOf = ({ coordinator: { name, address, port } }: OpenTxn): string =>
   address === '' ? name : `${name} (${address}:${port})`
 
 interface Shown {

@@ -16,7 +16,7 @@ export interface CampaignStore {
   /** The store's name in the history. */
   readonly name: string
   /** Addresses of its members, if it is replicated. */
-  readonly places: readonly MemberAddress[]
+  readonly endpoints: readonly MemberAddress[]
   /** Whether the members still have to be joined into one store. */
   readonly isWaiting?: boolean
 }
@@ -85,7 +85,7 @@ export class Clients {
 
   /** Joins several nodes into one store, retrying through any faults. */
   private async found(node: SocketHost, store: CampaignStore): Promise<void> {
-    const [first, ...others] = store.places as [MemberAddress, ...MemberAddress[]]
+    const [first, ...others] = store.endpoints as [MemberAddress, ...MemberAddress[]]
     while (this.unfounded.has(store))
       try {
         const group = await Group.at(node, first)
@@ -108,8 +108,8 @@ export class Clients {
     return { node, stores, random, recorder: { client }, client: client(), shared: this.shared }
   }
 
-  private async connect(node: SocketHost, { name, places }: CampaignStore): Promise<StoreClient> {
-    const [{ address, port }, ...others] = places as [MemberAddress, ...MemberAddress[]]
+  private async connect(node: SocketHost, { name, endpoints }: CampaignStore): Promise<StoreClient> {
+    const [{ address, port }, ...others] = endpoints as [MemberAddress, ...MemberAddress[]]
     const { timeoutMs = TIMEOUT_MS } = this.options
     const options = { address, port, others: others.map(other => other.address), timeoutMs }
     for (;;)

@@ -45,9 +45,9 @@ export const membersOf = (topology: Topology): StoreNode[] =>
 export function storesOf(topology: Topology): CampaignStore[] {
   const own = storeNodesOf(topology)
     .filter(({ isReplicated }) => !isReplicated)
-    .map(({ name, ...place }) => ({ name, places: [place] }))
+    .map(({ name, ...setup }) => ({ name, endpoints: [setup] }))
   const members = membersOf(topology)
-  return members.length === 0 ? own : [{ name: 'shared', places: members, isWaiting: true }, ...own]
+  return members.length === 0 ? own : [{ name: 'shared', endpoints: members, isWaiting: true }, ...own]
 }
 
 /** The election timeouts of the members, in ms. A lab without members counts as one with the default. */

@@ -81,7 +81,7 @@ events: [at 0s: iperf a b udp=yes rate=2mbit for=2s]`
     const { seconds } = await runCampaign(FEATURES, parseLab('f', text, { mode: 'sim' }), 1, {
       seconds: 1,
       faults: [],
-      say,
+      log: say,
     })
     expect(lines.join('\n')).not.toContain('the lab ended before it')
     expect(seconds).toBeGreaterThan(10)

@@ -29,7 +29,7 @@ export interface CampaignOptions {
   /** Faults to use instead of those drawn from the seed. */
   readonly faults?: readonly LabEvent[]
   /** Called with one line of text for each event. */
-  readonly say?: (text: string) => void
+  readonly log?: (text: string) => void
   /** A watch that is followed from the lab's start. It does not change the run. */
   readonly watch?: LabWatch
   /** Called with the index of each event of the history, when it happens. */
@@ -82,12 +82,12 @@ export async function runCampaign(
   seed: number,
   options: CampaignOptions = {},
 ): Promise<CampaignResult> {
-  const { seconds = SECONDS, say = () => {}, watch, onHistory } = options
+  const { seconds = SECONDS, log = () => {}, watch, onHistory } = options
   const faults = options.faults ?? faultsOfRun(topology, seed, seconds * 1_000)
   const world: World = new World(features, {
     seed,
     onEvent: (name, event) =>
-      say(`${(world.nowMs / 1_000).toFixed(3)} s: ${name}: ${event.name}: ${event.text}`),
+      log(`${(world.nowMs / 1_000).toFixed(3)} s: ${name}: ${event.name}: ${event.text}`),
   })
   const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
   const stores = storesOf(topology)
@@ -104,7 +104,7 @@ export async function runCampaign(
     { ...topology, seed, events: [...(topology.events ?? []), ...faults] },
     {
       world,
-      say,
+      say: log,
       watch,
       isSilent: true,
       rules: faultCheckRules(topology.expect),
@@ -116,7 +116,7 @@ export async function runCampaign(
     },
   )
   await simulation.runTo(Math.max(simulation.lastMs, seconds * 1_000))
-  say('the world has settled')
+  log('the world has settled')
   const found = await recover(simulation, clients, survivors, bearableCut(topology, faults))
   const problems = found.map(problem => `after the faults: ${problem}`)
   const trace = await simulation.end().then(

@@ -78,15 +78,15 @@ export async function useRegister({
 }: CampaignWorker): Promise<void> {
   const store = pick(random, stores)
   const key = `register${random.below(REGISTERS)}`
-  const place = { key: `${nameOf(store)}/${key}` }
+  const location = { key: `${nameOf(store)}/${key}` }
   const value = `${shared.next()}`
   const kind = random.below(4)
   if (kind === 0) return writeAll(store, recorder, shared)
-  const read = { ...place, f: 'read', value: null }
+  const read = { ...location, f: 'read', value: null }
   const before = await client.do(read, async () => text((await store.get(key))?.value), hasFailed)
   if (kind !== 1 || before === null) return
   await client.do(
-    { ...place, f: 'cas', value: [before, value] },
+    { ...location, f: 'cas', value: [before, value] },
     () => exchange(store, key, before, value),
     hasFailed,
   )

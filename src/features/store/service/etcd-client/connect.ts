@@ -8,7 +8,7 @@ import { checkOptions } from '../../../../distributed/store/client/arguments.ts'
 import { isAway } from '../../../../distributed/store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../../../distributed/store/client/client.ts'
 import { ETCD_STORE } from '../../../../distributed/store/client/status.ts'
-import { askerOf } from '../../../../distributed/store/protocol/queue.ts'
+import { requesterOf } from '../../../../distributed/store/protocol/queue.ts'
 import {
   type RefusalReason,
   refusalOr,
@@ -101,9 +101,9 @@ export class EtcdApi implements StoreApi {
   }
 
   async txn(change: Change): Promise<TxnReply> {
-    const asker = change.holder === null ? askerOf(change.txn) : null
+    const requester = change.holder === null ? requesterOf(change.txn) : null
     const done = await this.refusalOr(() =>
-      asker === null ? this.transactions.do(change) : this.queues.answer(asker),
+      requester === null ? this.transactions.do(change) : this.queues.answer(requester),
     )
     return typeof done === 'string' ? { isDone: false, refusal: done } : { isDone: true, done }
   }

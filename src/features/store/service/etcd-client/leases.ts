@@ -91,13 +91,13 @@ export class EtcdLeases {
     const { leases: all } = await this.link.call(leaseMethods.leases, {})
     const leases: LeaseTold[] = []
     for (let at = 0; at < all.length && leases.length < LEASES_TOLD; at += ASKED_TOGETHER) {
-      const some = await Promise.all(all.slice(at, at + ASKED_TOGETHER).map(({ id }) => this.look(id)))
+      const some = await Promise.all(all.slice(at, at + ASKED_TOGETHER).map(({ id }) => this.timeToLive(id)))
       leases.push(...some.filter(({ keyCount }) => keyCount > 0).slice(0, LEASES_TOLD - leases.length))
     }
     return { leases, others: all.length - leases.length }
   }
 
-  async look(id: bigint): Promise<LeaseTold> {
+  async timeToLive(id: bigint): Promise<LeaseTold> {
     const request = make(leaseTimeToLiveRequest, { id, keys: true })
     const { ttl, grantedTtl, keys } = await this.link.call(leaseMethods.timeToLive, request)
     return {

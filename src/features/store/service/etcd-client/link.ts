@@ -25,14 +25,14 @@ import { holderKey } from './reserved.ts'
  * Timeout of the first attempt, in ms. It doubles each time it passes, so that a slow cluster is not mistaken for a
  * dead one. Other failures leave it short: a follower silently loses what it forwards to a leader that has just died.
  */
-const PATIENCE_MS = 3_000
+const TIMEOUT_MS = 3_000
 /** Time that a member has to accept a connection, in ms. It is twice what the last one took, within this range. */
 const CONNECT_MS = 1_000
 const CONNECT_MS_MAX = 8_000
 /** Delay between attempts, in ms. */
 const RETRY_MS = 50
 /** Interval between checks that the member is still part of its cluster, in ms. Applies while watches are open. */
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 
 /** The final response from etcd. */
 export type EtcdReply<A> =
@@ -81,7 +81,7 @@ export class EtcdLink {
     const { clock } = runtime
     const end = after(clock.now(), this.timeout)
     let isUnsure = false
-    for (let patienceMs = PATIENCE_MS; ;) {
+    for (let patienceMs = TIMEOUT_MS; ;) {
       let client: GrpcClient | null = null
       const request = requestFor(isUnsure)
       const leftMs = Math.max(1, (end - clock.now()) / 1_000)
@@ -120,7 +120,7 @@ export class EtcdLink {
     client: GrpcClient,
     method: GrpcMethod<Q, A>,
     request: Partial<Q>,
-    patienceMs = PATIENCE_MS,
+    patienceMs = TIMEOUT_MS,
   ): Promise<A> {
     return new Promise((resolve, reject) => {
       const { clock, timers } = this.host.runtime
@@ -152,7 +152,7 @@ export class EtcdLink {
   ): { readonly call: GrpcClientCall<Q, A>; readonly end: () => void } {
     const call = client.open(method, program)
     this.watching++
-    void this.look()
+    void this.checkMember()
     let isOpen = true
     const end = (): void => {
       if (!isOpen) return
@@ -166,11 +166,11 @@ export class EtcdLink {
   /**
    * Checks the member while watches are open: one that is cut off from its cluster would leave them waiting forever.
    */
-  private async look(): Promise<void> {
+  private async checkMember(): Promise<void> {
     if (this.isLooking) return
     this.isLooking = true
     while (this.watching > 0 && !this.isClosed) {
-      await delay(this.host.runtime, LOOK_MS)
+      await delay(this.host.runtime, POLL_MS)
       if (this.watching > 0 && !this.isClosed) await this.revision().catch(() => {})
     }
     this.isLooking = false

@@ -51,17 +51,17 @@ export class EtcdQueues {
   }
 
   /** Answers an entry that asks for its turn. */
-  async answer(asker: LeaseEntry): Promise<TxnDone> {
-    const lease = leaseIn(asker.key)!
-    for (let before = asker.number; ;) {
-      const question = turnQuestion(asker, before)
+  async answer(requester: LeaseEntry): Promise<TxnDone> {
+    const lease = leaseIn(requester.key)!
+    for (let before = requester.number; ;) {
+      const question = turnQuestion(requester, before)
       const isAttached = { ...question.compares[0]!, target: COMPARE_LEASE, number: lease }
       const done = await this.transactions.read({ ...question, compares: [...question.compares, isAttached] })
-      if (done.result.succeeded) this.transactions.entries.set(lease, asker)
-      else await this.disown(asker.key, lease)
+      if (done.result.succeeded) this.transactions.entries.set(lease, requester)
+      else await this.disown(requester.key, lease)
       const found = foundIn(done.result)
       if (!done.result.succeeded || (found !== null && isInLine(found))) return done
-      if (found === null) return { ...done, result: await this.takeTurn(asker.key, lease) }
+      if (found === null) return { ...done, result: await this.takeTurn(requester.key, lease) }
       before = found.createRevision
     }
   }

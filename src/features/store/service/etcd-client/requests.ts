@@ -39,18 +39,18 @@ export function txnRequestOf({ compares, success, failure }: Txn): TxnRequest {
 /** Converts a comparison. Comparisons with past revisions must have been rewritten first; see `unchanged.ts`. */
 function compareOf({ key, end, target, result, number, value }: Compare): EtcdCompare {
   refuseIf(target === CompareTarget.COMPARE_CHANGED, 'etcd-compare')
-  const place = { ...rangeOf(key, end), result, target: target as number }
+  const comparison = { ...rangeOf(key, end), result, target: target as number }
   switch (target) {
     case CompareTarget.COMPARE_CHANGES:
-      return make(compare, { ...place, version: number })
+      return make(compare, { ...comparison, version: number })
     case CompareTarget.COMPARE_CREATE:
-      return make(compare, { ...place, createRevision: number })
+      return make(compare, { ...comparison, createRevision: number })
     case CompareTarget.COMPARE_MOD:
-      return make(compare, { ...place, modRevision: number })
+      return make(compare, { ...comparison, modRevision: number })
     case CompareTarget.COMPARE_LEASE:
-      return make(compare, { ...place, lease: number })
+      return make(compare, { ...comparison, lease: number })
     case CompareTarget.COMPARE_VALUE:
-      return make(compare, { ...place, value })
+      return make(compare, { ...comparison, value })
     default:
       return unreachable(target as never)
   }

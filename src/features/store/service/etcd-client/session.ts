@@ -5,7 +5,7 @@
 
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
-import { KeptLease } from '../../../../distributed/store/lease/lease.ts'
+import { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import type { Request } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 
@@ -14,7 +14,7 @@ const SESSION_MS = 60_000
 export class EtcdSession {
   private readonly client: () => StoreClient
   private readonly runtime: Runtime
-  private kept: Promise<KeptLease> | null = null
+  private keptLease: Promise<RenewedLease> | null = null
   /** The lease of the latest session. */
   private lasts = 0n
   private next = 1
@@ -40,21 +40,21 @@ export class EtcdSession {
   }
 
   async lease(): Promise<bigint> {
-    this.kept ??= this.begin()
-    return (await this.kept).grant.lease
+    this.keptLease ??= this.begin()
+    return (await this.keptLease).grant.lease
   }
 
-  private async begin(): Promise<KeptLease> {
+  private async begin(): Promise<RenewedLease> {
     const askedAt = this.runtime.clock.now()
     const client = this.client()
     try {
       const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
-      const kept = new KeptLease(client, this.runtime, grant, askedAt)
-      kept.signal.addEventListener('abort', () => this.lost(grant.lease))
+      const lease = new RenewedLease(client, this.runtime, grant, askedAt)
+      lease.signal.addEventListener('abort', () => this.lost(grant.lease))
       this.lasts = grant.lease
-      return kept
+      return lease
     } catch (error) {
-      this.kept = null
+      this.keptLease = null
       // The change that waits for the session was not sent.
       throw notDone(error)
     }
@@ -62,16 +62,16 @@ export class EtcdSession {
 
   /** Marks the session as lost. The next change starts a new one. */
   lost(lease: bigint): void {
-    if (this.lasts === lease) this.kept = null
+    if (this.lasts === lease) this.keptLease = null
   }
 
   /** Stops renewing the lease. */
   abandon(): void {
-    void this.kept?.then(kept => kept.release()).catch(() => {})
+    void this.keptLease?.then(lease => lease.release()).catch(() => {})
   }
 
   async close(): Promise<void> {
-    const kept = await this.kept?.catch(() => null)
-    await kept?.release().catch(() => {})
+    const lease = await this.keptLease?.catch(() => null)
+    await lease?.release().catch(() => {})
   }
 }

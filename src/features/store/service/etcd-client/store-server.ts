@@ -201,7 +201,7 @@ class EtcdStoreService implements StoreV1Service {
 
   async revoke(lease: bigint, context: RpcContext): Promise<string> {
     const refusal = await this.centreRefusal(context)
-    if (refusal === AWAY || (refusal !== '' && mayHaveCentreKeys(await this.api.leases.look(lease))))
+    if (refusal === AWAY || (refusal !== '' && mayHaveCentreKeys(await this.api.leases.timeToLive(lease))))
       return refusal
     return unlessAway(this.api.revoke(lease), AWAY)
   }

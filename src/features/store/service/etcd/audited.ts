@@ -51,7 +51,7 @@ export function audited(served: Served, runtime: Runtime, callers: EtcdCallers):
         }
       }
       return audit
-        .record(action, callers.askerOf(context))
+        .record(action, callers.requesterOf(context))
         .then(run, () => Promise.reject(etcdError('no-space')))
     },
   }

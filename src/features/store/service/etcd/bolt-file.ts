@@ -114,10 +114,10 @@ class Layout {
       children.push({ key, page: number })
       this.pages.push(() => {
         const page = pageOf(number, type, end - start, size)
-        for (let i = 0, place = PAGE_HEAD_BYTES + (end - start) * ELEMENT_BYTES; start + i < end; i++) {
+        for (let i = 0, index = PAGE_HEAD_BYTES + (end - start) * ELEMENT_BYTES; start + i < end; i++) {
           const element = elements.at(start + i)!
-          write(page, element, PAGE_HEAD_BYTES + i * ELEMENT_BYTES, place)
-          place += sizeOf(element)
+          write(page, element, PAGE_HEAD_BYTES + i * ELEMENT_BYTES, index)
+          index += sizeOf(element)
         }
         return page
       })

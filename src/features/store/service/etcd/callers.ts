@@ -33,8 +33,8 @@ export class EtcdCallers {
     const { people } = store
     const caller = this.callerOf(people, call, atMs)
     failIf(caller === null && people.isEnforced, 'user-empty')
-    const place = { hasTrust: this.hasTrust, isBarred: this.isBarred(call) }
-    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [], place)
+    const context = { hasTrust: this.hasTrust, isBarred: this.isBarred(call) }
+    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [], context)
   }
 
   /** True while every caller may do everything, so that no call needs a permit. */
@@ -63,7 +63,7 @@ export class EtcdCallers {
   }
 
   /** The caller for an audit entry, with the evidence for its name. */
-  askerOf(call: CallHeaders): AuditAsker {
+  requesterOf(call: CallHeaders): AuditAsker {
     const token = this.tokenOf(this.store.people, call)
     const name = token === '' ? null : userOfToken(this.store.people, token, this.runtime.wallMs())
     return name === null ? networkAsker(call.peer, 'anonymous') : { by: `person:${name}`, proof: 'password' }

@@ -8,9 +8,9 @@ import { Timer } from '../../../../stack/base/timers.ts'
 /**
  * Polling interval in ms, for changes that are not signalled by an applied command: new members, or a reopened store.
  */
-const LOOK_MS = 1
+const POLL_MS = 1
 /** Maximum wait, in ms. A member that needs longer is partitioned, or is receiving the whole store. */
-const PATIENCE_MS = 1_000
+const TIMEOUT_MS = 1_000
 
 interface Waiting {
   readonly isThere: () => boolean
@@ -45,7 +45,7 @@ export class CatchingUp {
   until(isThere: () => boolean): Promise<boolean> | true {
     if (holds(isThere)) return true
     this.onApplied(this.check)
-    const until = after(this.time.clock.now(), milliseconds(PATIENCE_MS))
+    const until = after(this.time.clock.now(), milliseconds(TIMEOUT_MS))
     return new Promise(settle => {
       this.waiting.push({ isThere, until, settle })
       this.arm()
@@ -54,7 +54,7 @@ export class CatchingUp {
 
   private arm(): void {
     const { clock, timers } = this.time
-    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(LOOK_MS)))
+    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(POLL_MS)))
   }
 
   private look(): void {

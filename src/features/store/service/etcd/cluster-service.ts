@@ -25,12 +25,12 @@ export function clusterService(store: EtcdStore): Served[] {
     ),
     answers(clusterMethods.add, async ({ peerUrls, isLearner }) => {
       failIf(peerUrls.length === 0 || peerUrls.some(url => !PEER_URL.test(url)), 'member-bad-urls')
-      const place = placeOf(peerUrls[0]!)
-      const url = urlOf(place.address, place.port)
+      const endpoint = parseEndpoint(peerUrls[0]!)
+      const url = urlOf(endpoint.address, endpoint.port)
       const before = (await latest()).filter(one => one.peerUrls.includes(url))
       const id = await askMembership(() =>
         membership()
-          .add(place, isLearner)
+          .add(endpoint, isLearner)
           .catch(error => {
             if (!(error instanceof StoreRefusal && error.reason === 'member-unreachable')) throw error
             failIf(before.length > 0, 'member-exists')
@@ -80,7 +80,7 @@ function memberIn(members: readonly EtcdMember[], id: bigint): EtcdMember {
 
 const refusal = (text: string): GrpcError => new GrpcError('FAILED_PRECONDITION', `etcdserver: ${text}`)
 
-function placeOf(url: string): { readonly address: string; readonly port: number } {
+function parseEndpoint(url: string): { readonly address: string; readonly port: number } {
   const [, host, port] = PEER_URL.exec(url)!
   const address = host!.replace(/^\[(.*)\]$/, '$1')
   if (isIP(address) === 0) throw refusal(`"${address}" is not an address: write it as http://10.77.1.2:7379`)

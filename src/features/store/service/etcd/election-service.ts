@@ -65,7 +65,7 @@ function observe(
   const queue = queueOf(name)
   let reported: KeyValue | null = null
   let last: Promise<void> = Promise.resolve()
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const { value, revision } = await firstOf(store, queue.key)
     failIf(!permit().mayRead(queue), 'denied')
     if (value === null || value.modRevision === reported?.modRevision) return
@@ -77,22 +77,22 @@ function observe(
     exchange.end(asEtcdError(error))
   }
   let isWaiting = false
-  const lookSoon = (): void => {
+  const pollSoon = (): void => {
     // One read covers all earlier changes; a client that is behind gets only the latest state.
     if (isWaiting || exchange.isBehind) return
     isWaiting = true
     last = last.then(() => {
       isWaiting = false
-      return look()
+      return poll()
     }, fail)
     last.catch(fail)
   }
   const stop = store.watch({
     ...queue,
-    onChanges: lookSoon,
+    onChanges: pollSoon,
     onEnd: () => fail(etcdError('leader-changed')),
   })
-  exchange.onDrain = lookSoon
+  exchange.onDrain = pollSoon
   exchange.onGone = stop
-  lookSoon()
+  pollSoon()
 }

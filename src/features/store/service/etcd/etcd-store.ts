@@ -37,7 +37,7 @@ export interface EtcdMembership {
   /** The members as the leader has them. */
   latest(): Promise<readonly EtcdMember[]>
   /** @param asLearner - does not wait for the member's vote @returns the member's ID */
-  add(place: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint>
+  add(endpoint: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint>
   remove(id: bigint): Promise<void>
   lead(id: bigint): Promise<void>
 }
@@ -88,7 +88,7 @@ export interface EtcdStore {
   grant(ttlMs: number, id: bigint): Promise<bigint>
   revoke(lease: bigint): Promise<void>
   renew(lease: bigint): Awaitable<number | null>
-  look(lease: bigint): Awaitable<LeaseTimed | null>
+  timeToLive(lease: bigint): Awaitable<LeaseTimed | null>
   logged(lease: bigint): LeaseLogged | null
   readonly leases: readonly bigint[]
   savepoints(known: UndoCounts): SavepointsSeen
@@ -203,8 +203,8 @@ export class SingleStore implements EtcdStore {
     return this.current().leasesById.renew(lease)
   }
 
-  look(lease: bigint): Awaitable<LeaseTimed | null> {
-    return this.current().leasesById.look(lease)
+  timeToLive(lease: bigint): Awaitable<LeaseTimed | null> {
+    return this.current().leasesById.timeToLive(lease)
   }
 
   logged(lease: bigint): LeaseLogged | null {
@@ -233,8 +233,8 @@ export class SingleStore implements EtcdStore {
     return this.current().watch({ ...watch, isOfMember: true })
   }
 
-  changesFrom(place: Parameters<Store['changesFrom']>[0]): ReturnType<Store['changesFrom']> {
-    return this.current().changesFrom(place)
+  changesFrom(cursor: Parameters<Store['changesFrom']>[0]): ReturnType<Store['changesFrom']> {
+    return this.current().changesFrom(cursor)
   }
 
   close(): void {}

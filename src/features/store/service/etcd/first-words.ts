@@ -14,22 +14,25 @@ const WORD_BYTES = 3
 /** A client that sends nothing for this long, in ms, is disconnected. */
 const SILENCE_MS = 10_000
 
-export type Speech = 'http1' | 'http2'
+export type HttpVersion = 'http1' | 'http2'
 
 /** Waits for the first bytes, and leaves them unread. @returns a function that cancels the wait */
-export function detectProtocol(tcp: TcpConnection, onDetected: (speech: Speech | null) => void): () => void {
+export function detectProtocol(
+  tcp: TcpConnection,
+  onDetected: (version: HttpVersion | null) => void,
+): () => void {
   const { clock, timers } = tcp.stream.runtime
   let held: Mblk | null = null
-  const settle = (speech: Speech | null): void => {
+  const settle = (version: HttpVersion | null): void => {
     timers.cancel(silence)
     tcp.onReadable = tcp.onEnd = tcp.onClosed = null
     const mp = held
     held = null
-    if (speech === null) {
+    if (version === null) {
       if (mp !== null) freemsg(mp)
       tcp.close()
     } else tcp.unread(mp!)
-    onDetected(speech)
+    onDetected(version)
   }
   const silence = new Timer(() => settle(null))
   timers.arm(silence, after(clock.now(), milliseconds(SILENCE_MS)))

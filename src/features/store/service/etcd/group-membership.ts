@@ -2,7 +2,7 @@
 
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
-import { Group, type WayToLeader } from '../../../../distributed/store/client/group.ts'
+import { Group, type LeaderCaller } from '../../../../distributed/store/client/group.ts'
 import { memberIdText } from '../../../../distributed/store/protocol/member-names.ts'
 import type { MemberTold } from '../../../../distributed/store/protocol/store-types.ts'
 import { delay } from '../../../../stack/base/delay.ts'
@@ -10,11 +10,11 @@ import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdMember, EtcdMembership } from './etcd-store.ts'
-import type { LeaderWay } from './leader-way.ts'
+import type { LeaderForwarder } from './leader-way.ts'
 import { Newcomer } from './newcomer.ts'
 
 /** Timeout in ms; shorter than etcdctl's. */
-const PATIENCE_MS = 4_000
+const TIMEOUT_MS = 4_000
 const POLL_MS = 20
 
 /** Resolves when this member's view of the members satisfies `is`, or on timeout. */
@@ -24,13 +24,13 @@ type Describe = (members: readonly MemberTold[]) => readonly EtcdMember[]
 
 export class GroupMembership implements EtcdMembership {
   private readonly host: SocketHost
-  private readonly way: LeaderWay
+  private readonly link: LeaderForwarder
   private readonly known: Known
   private readonly describe: Describe
 
-  constructor(host: SocketHost, way: LeaderWay, known: Known, describe: Describe) {
+  constructor(host: SocketHost, link: LeaderForwarder, known: Known, describe: Describe) {
     this.host = host
-    this.way = way
+    this.link = link
     this.known = known
     this.describe = describe
   }
@@ -43,11 +43,14 @@ export class GroupMembership implements EtcdMembership {
    * Like etcd, succeeds once the node is a member. It first waits for the node's vote for as long as a client lets it,
    * and fails if the node is found dead meanwhile.
    */
-  async add(place: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint> {
+  async add(
+    endpoint: { readonly address: string; readonly port: number },
+    asLearner: boolean,
+  ): Promise<bigint> {
     let newcomer = null as Newcomer | null
     try {
       await this.withGroup(async group => {
-        const added = new Newcomer(this.host, await group.addLearner(place))
+        const added = new Newcomer(this.host, await group.addLearner(endpoint))
         newcomer = added
         if (!asLearner) await group.untilJoined(added.member, member => added.see(member))
       })
@@ -75,17 +78,17 @@ export class GroupMembership implements EtcdMembership {
     const { clock, timers } = this.host.runtime
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
-    timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
+    timers.arm(timer, after(clock.now(), milliseconds(TIMEOUT_MS)))
     try {
-      return await this.way.ask(({ ask }) => {
-        const way: WayToLeader = {
+      return await this.link.ask(({ ask }) => {
+        const link: LeaderCaller = {
           call: (_, call) => ask(call),
           // Any member lists the members, but only the leader has a status, so asking for that finds the leader.
           backOff: () => ask(api => api.status()).then(() => delay(this.host.runtime, POLL_MS)),
           nowMs: () => clock.now() / 1_000,
           close: () => {},
         }
-        return act(new Group(way, { signal: late.signal }))
+        return act(new Group(link, { signal: late.signal }))
       })
     } finally {
       timers.cancel(timer)

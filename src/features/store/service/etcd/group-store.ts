@@ -21,7 +21,7 @@ import { CatchingUp } from './catching-up.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, SingleStore, schemeOf, urlOf } from './etcd-store.ts'
 import { GroupMembership } from './group-membership.ts'
-import { LeaderWay } from './leader-way.ts'
+import { LeaderForwarder } from './leader-way.ts'
 import { RemovalCheck } from './removal.ts'
 
 export interface GroupStoreOptions {
@@ -44,11 +44,11 @@ export class GroupStore extends SingleStore {
   override readonly membership: EtcdMembership
   override readonly removal: RemovalCheck
   private readonly options: GroupStoreOptions
-  private readonly way: LeaderWay
+  private readonly link: LeaderForwarder
   private readonly catchingUp: CatchingUp
   /** Asks the leader for the current revision. */
   private readonly latest = shared(
-    async () => (await this.way.ask(({ client }) => client.txn(NO_TXN))).revision,
+    async () => (await this.link.ask(({ client }) => client.txn(NO_TXN))).revision,
   )
   private readonly followPeople = shared(() => this.catchUpWithPeople())
   private peopleRecent: { readonly store: Store; readonly until: Instant } | null = null
@@ -61,7 +61,7 @@ export class GroupStore extends SingleStore {
       () => clientUrls,
     )
     this.options = options
-    this.way = new LeaderWay(host, () => {
+    this.link = new LeaderForwarder(host, () => {
       const { cluster, address, port, members } = this.memberState
       return {
         cluster,
@@ -81,7 +81,7 @@ export class GroupStore extends SingleStore {
     })
     this.membership = new GroupMembership(
       host,
-      this.way,
+      this.link,
       is => this.catchingUp.until(() => is(this.members, this.member)),
       members => this.described(members),
     )
@@ -140,7 +140,7 @@ export class GroupStore extends SingleStore {
         return done
       },
       async () => {
-        const done = await this.way.ask(({ client }) => client.txn(txn))
+        const done = await this.link.ask(({ client }) => client.txn(txn))
         await this.reaches(done.revision)
         return done
       },
@@ -190,7 +190,7 @@ export class GroupStore extends SingleStore {
   }
 
   private async catchUpWithPeople(): Promise<void> {
-    const revision = await this.way.ask(({ ask }) =>
+    const revision = await this.link.ask(({ ask }) =>
       ask(api => api.people(this.people.revision)).then(seen => {
         if (seen.refusal !== '') throw new StoreRefusal(seen.refusal)
         return seen.revision
@@ -206,7 +206,7 @@ export class GroupStore extends SingleStore {
     return this.led(
       store => store.changePeople(command),
       async () => {
-        const refusal = await this.way.ask(async ({ client }) => client.api.changePeople!(command))
+        const refusal = await this.link.ask(async ({ client }) => client.api.changePeople!(command))
         if (refusal !== '') throw new StoreRefusal(refusal)
         await this.followPeople()
       },
@@ -217,7 +217,7 @@ export class GroupStore extends SingleStore {
     return this.led(
       store => store.compact(revision),
       async () => {
-        const refusal = await this.way.ask(async ({ client }) => client.api.compact(revision))
+        const refusal = await this.link.ask(async ({ client }) => client.api.compact(revision))
         if (refusal !== '') throw new StoreRefusal(refusal)
         await this.catchingUp.until(() => this.compactedRevision >= revision)
       },
@@ -233,7 +233,7 @@ export class GroupStore extends SingleStore {
         const cookie = bytes(COOKIE_BYTES)
         const lease = id === 0n ? bytes(8).readBigInt64BE() & MAX_ID || 1n : id
         const grant = { lease, ttlMs, cookie, savepoint: false }
-        const reply = await this.way.ask(({ ask }) => ask(api => api.grantAs(grant)))
+        const reply = await this.link.ask(({ ask }) => ask(api => api.grantAs(grant)))
         if (!reply.isGranted) throw new StoreRefusal(reply.refusal)
         await this.catchingUp.until(() => this.logged(lease) !== null)
         return lease
@@ -245,7 +245,7 @@ export class GroupStore extends SingleStore {
     return this.led(
       store => store.revoke(lease),
       async () => {
-        const refusal = await this.way.ask(async ({ client }) => client.api.revoke!(lease))
+        const refusal = await this.link.ask(async ({ client }) => client.api.revoke!(lease))
         if (refusal !== '') throw new StoreRefusal(refusal)
         await this.catchingUp.until(() => this.logged(lease) === null)
       },
@@ -256,7 +256,7 @@ export class GroupStore extends SingleStore {
     return (await this.ask(lease, true))?.ttlMs ?? null
   }
 
-  override async look(lease: bigint): Promise<LeaseTimed | null> {
+  override async timeToLive(lease: bigint): Promise<LeaseTimed | null> {
     const seen = await this.ask(lease, false)
     if (seen === null) return null
     if (!(await this.reaches(seen.revision))) throw etcdError('timed-out')
@@ -271,7 +271,9 @@ export class GroupStore extends SingleStore {
     const seen = await this.led(
       store => leaseTime(store, lease, renews),
       async () => {
-        const { refusal, ...time } = await this.way.ask(({ ask }) => ask(api => api.lease({ lease, renews })))
+        const { refusal, ...time } = await this.link.ask(({ ask }) =>
+          ask(api => api.lease({ lease, renews })),
+        )
         if (refusal !== '') throw new StoreRefusal(refusal)
         return time
       },
@@ -281,7 +283,7 @@ export class GroupStore extends SingleStore {
 
   override close(): void {
     this.removal.close()
-    this.way.close()
+    this.link.close()
     this.catchingUp.close()
   }
 }

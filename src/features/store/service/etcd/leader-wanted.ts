@@ -53,14 +53,14 @@ export class LeaderWanted {
         if (isWanted(exchange)) {
           if (!hasLeader(this.store)) return exchange.end(etcdError('no-leader'))
           this.streams.add(exchange)
-          this.stopLooking ??= this.everyTimeout(() => this.look())
+          this.stopLooking ??= this.everyTimeout(() => this.check())
         }
         served.begin(exchange)
       },
     }
   }
 
-  private look(): void {
+  private check(): void {
     this.missed = hasLeader(this.store) ? 0 : this.missed + 1
     for (const stream of this.streams) {
       if (!stream.isOver && this.missed < PATIENCE) continue

@@ -5,9 +5,9 @@
 
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import {
+  connectToStore,
+  type StoreConnection,
   type StoreConnectOptions,
-  type WayToStore,
-  wayToStore,
 } from '../../../../distributed/store/client/remote.ts'
 import { isTemporary } from '../../../../distributed/store/client/sent-changes.ts'
 import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
@@ -16,7 +16,7 @@ import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { etcdError, failIf } from './errors.ts'
 
 /** Timeout in ms; equal to etcdctl's. */
-export const PATIENCE_MS = 5_000
+export const TIMEOUT_MS = 5_000
 /** Maximum concurrent requests. The leader accepts no more from one member; see `CLIENT_LIMITS`. */
 const AT_ONCE = 1_000
 const WAITING_MAX = 50_000
@@ -28,24 +28,24 @@ const BUSY: ReadonlySet<string> = new Set<RefusalReason>(['requests-limit', 'byt
 /** The members' addresses, and the id of their store; 0 while this member does not know it. */
 type OwnMembers = Omit<StoreConnectOptions, 'timeoutMs'> & { readonly cluster: bigint }
 
-export class LeaderWay {
+export class LeaderForwarder {
   private readonly host: SocketHost
-  private readonly places: () => OwnMembers
-  private way: Promise<WayToStore> | null = null
-  private underWay = 0
+  private readonly ownMembers: () => OwnMembers
+  private link: Promise<StoreConnection> | null = null
+  private inFlight = 0
   private readonly waiting: (() => void)[] = []
   private isClosed = false
 
   /** @param places - returns the members' addresses; throws StoreRefusal while they are unknown */
-  constructor(host: SocketHost, places: () => OwnMembers) {
+  constructor(host: SocketHost, ownMembers: () => OwnMembers) {
     this.host = host
-    this.places = places
+    this.ownMembers = ownMembers
   }
 
   /** @throws StoreRefusal if the leader refuses; GrpcError if no leader was found in time */
-  async ask<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
+  async ask<T>(act: (link: StoreConnection) => Promise<T>): Promise<T> {
     failIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
-    if (this.underWay < AT_ONCE) this.underWay++
+    if (this.inFlight < AT_ONCE) this.inFlight++
     else await new Promise<void>(resolve => this.waiting.push(resolve))
     try {
       return await this.patiently(act)
@@ -53,37 +53,37 @@ export class LeaderWay {
       throw isTemporary(error) ? etcdError('timed-out') : error
     } finally {
       const next = this.waiting.shift()
-      if (next === undefined) this.underWay--
+      if (next === undefined) this.inFlight--
       else next()
     }
   }
 
-  private async patiently<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
+  private async patiently<T>(act: (link: StoreConnection) => Promise<T>): Promise<T> {
     const { runtime } = this.host
-    const end = after(runtime.clock.now(), milliseconds(PATIENCE_MS))
+    const end = after(runtime.clock.now(), milliseconds(TIMEOUT_MS))
     const isBusy = (error: unknown): boolean =>
       error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < end
     return untilAnswered(runtime, BUSY_MS, async () => act(await this.connected()), isBusy)
   }
 
-  private connected(): Promise<WayToStore> {
-    if (this.way !== null) return this.way
-    const { cluster, ...places } = this.places()
-    const way = wayToStore(this.host, { ...places, timeoutMs: PATIENCE_MS }, cluster || undefined)
-    this.way = way
-    way.then(
+  private connected(): Promise<StoreConnection> {
+    if (this.link !== null) return this.link
+    const { cluster, ...endpoints } = this.ownMembers()
+    const link = connectToStore(this.host, { ...endpoints, timeoutMs: TIMEOUT_MS }, cluster || undefined)
+    this.link = link
+    link.then(
       made => {
         if (this.isClosed) made.abandon()
       },
       () => {
-        this.way = null
+        this.link = null
       },
     )
-    return way
+    return link
   }
 
   close(): void {
     this.isClosed = true
-    this.way?.then(way => way.abandon()).catch(() => {})
+    this.link?.then(link => link.abandon()).catch(() => {})
   }
 }

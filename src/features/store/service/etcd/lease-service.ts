@@ -15,7 +15,7 @@ const inSeconds = (ms: number): bigint => BigInt(Math.floor(ms / 1_000))
 
 async function seenOf(store: EtcdStore, id: bigint): Promise<LeaseTimed | null> {
   try {
-    return await store.look(id)
+    return await store.timeToLive(id)
   } catch (error) {
     throw asEtcdError(error)
   }
@@ -41,10 +41,10 @@ export function leaseService(store: EtcdStore): Served[] {
       return { header: headerOf(store) }
     }),
     exchanges(leaseMethods.keepAlive, exchange => {
-      let underWay = 0
+      let inFlight = 0
       let hasAll = false
-      const look = (): void => {
-        if (hasAll && underWay === 0) exchange.end(null)
+      const check = (): void => {
+        if (hasAll && inFlight === 0) exchange.end(null)
       }
       exchange.onRequest = ({ id }) => {
         // A lease that has ended has a TTL of 0.
@@ -54,13 +54,13 @@ export function leaseService(store: EtcdStore): Served[] {
         try {
           const renewed = store.renew(id)
           if (!(renewed instanceof Promise)) return answer(renewed)
-          underWay++
+          inFlight++
           renewed
             .then(answer)
             .catch(fail)
             .finally(() => {
-              underWay--
-              look()
+              inFlight--
+              check()
             })
         } catch (error) {
           fail(error)
@@ -68,7 +68,7 @@ export function leaseService(store: EtcdStore): Served[] {
       }
       exchange.onRequestsEnd = () => {
         hasAll = true
-        look()
+        check()
       }
     }),
     answers(leaseMethods.timeToLive, async ({ id, keys }) => {

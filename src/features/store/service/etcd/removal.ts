@@ -71,9 +71,9 @@ export class RemovalCheck {
     this.asked.add(id)
     let client: RpcClient | null = null
     try {
-      const place = { address, port, timeoutMs: ASK_MS, serverRule: RAFT_RULE }
+      const endpoint = { address, port, timeoutMs: ASK_MS, serverRule: RAFT_RULE }
       client = await RpcClient.connect(this.host, {
-        ...place,
+        ...endpoint,
         transport: 'tcp',
         lazy: true,
         persistent: false,

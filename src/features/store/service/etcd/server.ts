@@ -144,11 +144,11 @@ export class EtcdServer {
     const refusal = this.gate.refusalOf({ protocol: 'tcp', remote, local, stream })
     if (refusal !== null) this.refused.add(tcp, refusal)
     tcp.set({ noDelay: true, keepAlive: true })
-    const giveUp = detectProtocol(tcp, speech => {
+    const giveUp = detectProtocol(tcp, version => {
       this.silent.delete(giveUp)
-      if (speech === 'http2' && this.isRemoved) tcp.abort()
-      else if (speech === 'http2') this.grpc.serve(tcp)
-      else if (speech === 'http1') this.serveHttp1(tcp)
+      if (version === 'http2' && this.isRemoved) tcp.abort()
+      else if (version === 'http2') this.grpc.serve(tcp)
+      else if (version === 'http1') this.serveHttp1(tcp)
     })
     this.silent.add(giveUp)
   }

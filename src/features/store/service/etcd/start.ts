@@ -36,9 +36,9 @@ export async function startEtcd(
   store: StoreServer,
   { name, address, config, electionMs, gate }: EtcdStartOptions,
 ): Promise<EtcdServer> {
-  const place = kernelAddressOf(config) ?? config.address ?? address
+  const endpoint = kernelAddressOf(config) ?? config.address ?? address
   const { port } = config
-  const clientUrls = config.clientUrls ?? [urlOf(place, port, schemeOf(host))]
+  const clientUrls = config.clientUrls ?? [urlOf(endpoint, port, schemeOf(host))]
   const reportLimit = (event: string, text: string): void => host.runtime.event('warn', event, text)
   if (!store.isReplicated) {
     const seen = new SingleStore(

@@ -32,44 +32,44 @@ export function* storedRevisions(
       if (budget.spend()) yield
     }
     const values = yield* sortInSteps(old, (a, b) => Number(a.modRevision - b.modRevision))
-    const places: number[] = []
+    const positions: number[] = []
     for (const [i, { modRevision }] of values.entries()) {
-      places.push(modRevision === values[i - 1]?.modRevision ? places[i - 1]! + 1 : 0)
+      positions.push(modRevision === values[i - 1]?.modRevision ? positions[i - 1]! + 1 : 0)
       if (budget.spend()) yield
     }
     for (let next = compacted; next <= revision; next++)
-      for (const [i, place] of history.placesAt(next).entries()) {
-        const value = history.valueOf(place)
+      for (const [i, position] of history.positionsAt(next).entries()) {
+        const value = history.valueOf(position)
         if (next > compacted || exists(value)) {
           values.push(value)
-          places.push(i)
+          positions.push(i)
         }
         if (budget.spend()) yield
       }
     for (const [i, value] of last.entries()) {
       values.push(value)
-      places.push(i)
+      positions.push(i)
     }
-    return { length: values.length, at: i => stored(values[i]!, places[i]!) }
+    return { length: values.length, at: i => stored(values[i]!, positions[i]!) }
   } finally {
     release()
   }
 }
 
-function stored(value: KeyValue, place: number): BoltEntry {
+function stored(value: KeyValue, position: number): BoltEntry {
   const isDeletion = !exists(value)
   const written = isDeletion ? { key: value.key } : messageOf(value)
   return {
-    key: revisionKey(value.modRevision, place, isDeletion),
+    key: revisionKey(value.modRevision, position, isDeletion),
     value: encoder.encode(keyValue, written),
   }
 }
 
-export function revisionKey(revision: bigint, place: number, isDeletion = false): Buffer {
+export function revisionKey(revision: bigint, position: number, isDeletion = false): Buffer {
   const key = Buffer.alloc(isDeletion ? 18 : 17, isDeletion ? '_t' : '_')
   key.writeBigUInt64BE(revision, 0)
   key.write('_', 8)
-  key.writeBigUInt64BE(BigInt(place), 9)
+  key.writeBigUInt64BE(BigInt(position), 9)
   if (isDeletion) key.write('t', 17)
   return key
 }

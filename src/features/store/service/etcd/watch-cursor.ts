@@ -157,8 +157,8 @@ export class WatchCursor {
     const release = history.hold()
     try {
       for (; this.next <= last && events.bytes < ANSWER_BYTES && this.stop !== null; this.next++) {
-        for (const place of history.placesAt(this.next)) {
-          if (isInRange(history.keyOf(place))) events.add(history.changeOf(place))
+        for (const position of history.positionsAt(this.next)) {
+          if (isInRange(history.keyOf(position))) events.add(history.changeOf(position))
           if (budget.spend()) yield
         }
       }

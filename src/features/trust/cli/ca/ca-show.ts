@@ -34,11 +34,11 @@ export const caShow: CommandRun = async invocation => {
   const target = invocation.args.required('FILE|HOST')
   if (existsSync(target) || FILE_NAME.test(target)) return showFile(invocation, target)
   const { recordHandshake } = await import('../tls/handshake.ts')
-  const { chains, name, place, alert, failure } = await recordHandshake(invocation, target)
+  const { chains, name, place: location, alert, failure } = await recordHandshake(invocation, target)
   if (chains.server.length > 0) return showChain(invocation, chains.server, name)
   throw new StackError(
     'ERR_PROTOCOL',
-    `${place} sent no certificate that can be read: ${alert ?? failure ?? 'it is damaged'}`,
+    `${location} sent no certificate that can be read: ${alert ?? failure ?? 'it is damaged'}`,
     {
       hint: `"putnext tls explain ${target}" shows each step`,
     },

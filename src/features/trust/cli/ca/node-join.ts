@@ -31,7 +31,7 @@ export const nodeJoin: CommandRun = async invocation => {
   const request = requestOf(invocation)
   const file = args.string('file')
   const document = file === undefined ? null : readNodeFile(file)
-  const inLab = file === undefined ? labPlaceOf(invocation) : null
+  const inLab = file === undefined ? labTargetOf(invocation) : null
   const directory = args.string('output') ?? inLab?.directory ?? dirname(file ?? '.')
   const root = join(directory, ROOT_FILE)
   const hasRoot = existsSync(root) && readCertificates(root).some(one => one.fingerprint === request.root)
@@ -56,11 +56,11 @@ export const nodeJoin: CommandRun = async invocation => {
     [files.certificate, joined.chain, 0o644],
   ])
 
-  const place = (path: string): string => (file === undefined ? resolve(path) : relative(dirname(file), path))
+  const label = (path: string): string => (file === undefined ? resolve(path) : relative(dirname(file), path))
   const trust = {
-    root: place(root),
-    certificate: place(files.certificate),
-    key: place(files.key),
+    root: label(root),
+    certificate: label(files.certificate),
+    key: label(files.key),
     authority: request.authority,
   }
   if (document !== null) {
@@ -84,7 +84,7 @@ export const nodeJoin: CommandRun = async invocation => {
 }
 
 /** @returns null unless --node names a node of a lab, which has no node file to edit */
-function labPlaceOf({ args, host }: Invocation): ReturnType<typeof joinedPlace> | null {
+function labTargetOf({ args, host }: Invocation): ReturnType<typeof joinedPlace> | null {
   const node = args.string('node')
   if (node === undefined) return null
   const control = resolveNode(node, host.env)

@@ -96,9 +96,9 @@ it("a person's commands refuse a store that has only a host's certificate", asyn
     services: { store: { directory: 'other', kernel: true, port } },
   })
   const node = await Node.start(config, { directory })
-  const said = await as('bob', `kv get 127.0.0.1:${port} k`).finally(() => node.close())
-  expect(said).toMatchObject(refused('is not a node'))
-  expect(said.stderr).toContain("give the store a node's certificate")
+  const messages = await as('bob', `kv get 127.0.0.1:${port} k`).finally(() => node.close())
+  expect(messages).toMatchObject(refused('is not a node'))
+  expect(messages.stderr).toContain("give the store a node's certificate")
 })
 
 it("a person's commands refuse a store without TLS", async () => {
@@ -108,9 +108,9 @@ it("a person's commands refuse a store without TLS", async () => {
     services: { store: { directory: 'plain', kernel: true, port } },
   })
   const node = await Node.start(config, { directory })
-  const said = await as('bob', `kv get 127.0.0.1:${port} k`).finally(() => node.close())
-  expect(said).toMatchObject(refused(`port ${port}: the server cannot be reached: the server at`))
-  expect(said.stderr).toContain('commands use only TLS')
+  const messages = await as('bob', `kv get 127.0.0.1:${port} k`).finally(() => node.close())
+  expect(messages).toMatchObject(refused(`port ${port}: the server cannot be reached: the server at`))
+  expect(messages.stderr).toContain('commands use only TLS')
 })
 
 const noClients = missingProgram('etcdctl', 'curl')

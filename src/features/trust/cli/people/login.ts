@@ -30,15 +30,15 @@ import { fetchRoot } from '../../service/authority/client/join.ts'
 import { logIn, loginServer } from '../../service/authority/client/login.ts'
 import { authorityUrl, RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
 import { askAuthority, lastLogin, onSockets } from '../../ticket/last-login.ts'
-import { type CheckedTicket, KeptRevocations, readTicket } from '../../ticket/ticket.ts'
+import { CachedRevocations, type CheckedTicket, readTicket } from '../../ticket/ticket.ts'
 import { readPassword, readPasswordChange } from './password.ts'
 
 const groupsText = (groups: readonly string[]): string => groups.join(', ') || 'none'
 
 export const login: CommandRun = async invocation => {
   const { args, host, out, signal } = invocation
-  const place = writablePlace(invocation)
-  const last = lastLogin(place)
+  const paths = writablePaths(invocation)
+  const last = lastLogin(paths)
   const authority = args.optional('ADDRESS') ?? last?.authority
   if (authority === undefined)
     throw new UsageError("the first login needs the CA's address", 'putnext login ADDRESS --root FINGERPRINT')
@@ -47,9 +47,9 @@ export const login: CommandRun = async invocation => {
   if (name === undefined) throw new UsageError('--user is missing')
 
   const { roots, holder, revocations } = await onSockets(async sockets => {
-    const roots = await rootsOf(invocation, place, sockets, url)
+    const roots = await rootsOf(invocation, paths, sockets, url)
     const credentials = new HeldCredentials({ roots, wallMs: Date.now })
-    const revocations = KeptRevocations.load(place, credentials)
+    const revocations = CachedRevocations.load(paths, credentials)
     const server = loginServer(sockets, url, credentials, signal)
     // A server at another address might hide its own revocation.
     if (authority !== last?.authority) await revocations.fetch(signal)
@@ -63,37 +63,37 @@ export const login: CommandRun = async invocation => {
     return { roots, revocations, holder: await logIn(server, roots, { name, ...passwords, lifetimeMs }) }
   })
   const { key, chain } = certifiedKeyOf(holder)
-  replaceFile(place.root, certificatesPem(roots), 0o644)
+  replaceFile(paths.root, certificatesPem(roots), 0o644)
   revocations.save()
-  replaceFile(place.ticket, key + chain, 0o600)
-  replaceFile(place.login, `${JSON.stringify({ version: 1, authority, user: name })}\n`, 0o600)
+  replaceFile(paths.ticket, key + chain, 0o600)
+  replaceFile(paths.login, `${JSON.stringify({ version: 1, authority, user: name })}\n`, 0o600)
   const { groups, serial, untilMs } = identityOf(holder.chain[0]!)
   if (args.flag('new-password')) out.note('the password is changed, and your other tickets end')
   out.report(
-    { name, groups, serial, untilMs, ticket: place.ticket, root: place.root },
+    { name, groups, serial, untilMs, ticket: paths.ticket, root: paths.root },
     `logged in as ${name} until ${timeText(untilMs)}; groups: ${groupsText(groups)}`,
   )
 }
 
-function writablePlace({ host }: Invocation): TicketPaths {
-  const place = ticketPaths(host.env)
-  if (place === null)
+function writablePaths({ host }: Invocation): TicketPaths {
+  const paths = ticketPaths(host.env)
+  if (paths === null)
     throw new UsageError('there is no folder for the ticket', 'set PUTNEXT_TICKET_DIR to one')
   try {
-    mkdirSync(dirname(place.ticket), { recursive: true, mode: 0o700 })
+    mkdirSync(dirname(paths.ticket), { recursive: true, mode: 0o700 })
   } catch (error) {
-    throw writeError(dirname(place.ticket), error)
+    throw writeError(dirname(paths.ticket), error)
   }
-  return place
+  return paths
 }
 
 async function rootsOf(
   { args, signal }: Invocation,
-  place: TicketPaths,
+  paths: TicketPaths,
   sockets: SocketHost,
   url: URL,
 ): Promise<Certificate[]> {
-  const root = args.string('root') ?? (existsSync(place.root) ? place.root : undefined)
+  const root = args.string('root') ?? (existsSync(paths.root) ? paths.root : undefined)
   if (root === undefined)
     throw new UsageError(
       '--root is missing: without it, any server could pose as the CA and read the password',
@@ -104,14 +104,14 @@ async function rootsOf(
 
 export const whoami: CommandRun = async invocation => {
   const { host, out, signal } = invocation
-  const place = existingTicketPaths(host.env)
-  if (place === null)
+  const paths = existingTicketPaths(host.env)
+  if (paths === null)
     throw new StackError('ERR_NOT_FOUND', 'you are not logged in', {
       hint: '"putnext login ADDRESS --root FINGERPRINT" gets a ticket',
     })
-  const ticket = readTicket(place)
+  const ticket = readTicket(paths)
   const { identity, credentials } = ticket
-  const revocations = KeptRevocations.load(place, credentials)
+  const revocations = CachedRevocations.load(paths, credentials)
   const unchecked = await revocations.fetch(signal)
   revocations.save()
   const lapse = credentials.lapseOf(identity)
@@ -126,25 +126,25 @@ export const whoami: CommandRun = async invocation => {
       groups,
       serial,
       untilMs,
-      ticket: place.ticket,
-      root: place.root,
+      ticket: paths.ticket,
+      root: paths.root,
       revocationChecked: unchecked === null,
     },
-    explained(ticket, place),
+    explained(ticket, paths),
   )
   if (unchecked !== null) out.warn(`the ticket may have been revoked: ${unchecked}`)
 }
 
-function explained({ identity, chain }: CheckedTicket, place: TicketPaths): string {
+function explained({ identity, chain }: CheckedTicket, paths: TicketPaths): string {
   const { name, groups, serial, untilMs } = identity
   const minutes = Math.floor((untilMs - Date.now()) / 60_000)
-  const [root, ticket] = [forShell(place.root), forShell(place.ticket)]
+  const [root, ticket] = [forShell(paths.root), forShell(paths.ticket)]
   return [
     name,
     `  groups     ${groupsText(groups)}`,
     `  until      ${timeText(untilMs)} (${Math.floor(minutes / 60)} h ${minutes % 60} min left)`,
     `  signed by  ${chain[0]!.issuer.commonName ?? chain[0]!.issuer.text}, serial ${serial}`,
-    `  kept in    ${place.ticket}`,
+    `  kept in    ${paths.ticket}`,
     '',
     'The ticket is a certificate: the CA states that the holder of a key has this name and these groups.',
     'Services see the ticket, but never the key, so a copy of what they see is useless. The file has both: keep it secret.',
@@ -157,12 +157,12 @@ function explained({ identity, chain }: CheckedTicket, place: TicketPaths): stri
 
 export const logout: CommandRun = async invocation => {
   const { host, out, signal } = invocation
-  const place = existingTicketPaths(host.env)
-  if (place === null) return out.report({ revoked: false }, 'you were not logged in')
+  const paths = existingTicketPaths(host.env)
+  if (paths === null) return out.report({ revoked: false }, 'you were not logged in')
   let wasRevoked = false
-  const failure = await askAuthority(place, signal, async (sockets, url, signal) => {
-    const { credentials } = readTicket(place)
-    KeptRevocations.load(place, credentials)
+  const failure = await askAuthority(paths, signal, async (sockets, url, signal) => {
+    const { credentials } = readTicket(paths)
+    CachedRevocations.load(paths, credentials)
     const trust = enableTrust(sockets.runtime, credentials)
     await new RemoteAuthority(sockets, url, trust, signal).postJson('/logout', {}).catch(error => {
       wasRevoked = hasCause(error, cause => cause instanceof RefusedAsRevoked)
@@ -170,9 +170,9 @@ export const logout: CommandRun = async invocation => {
     })
   })
   try {
-    rmSync(place.ticket)
+    rmSync(paths.ticket)
   } catch (error) {
-    throw writeError(place.ticket, error)
+    throw writeError(paths.ticket, error)
   }
   const ending = wasRevoked ? '; it was revoked already' : failure === null ? ' and revoked' : ''
   out.report({ revoked: failure === null }, `logged out: the ticket is deleted${ending}`)

@@ -80,7 +80,7 @@ async function dial(invocation: Invocation, host: string, port: number, timeoutM
 }
 
 /** RFC 9289 §4.1: a call of procedure 0 with the flavor AUTH_TLS, which the server answers with STARTTLS. */
-function probeRpc(socket: Duplex, program: string, place: string, timeoutMs: number): Promise<void> {
+function probeRpc(socket: Duplex, program: string, endpoint: string, timeoutMs: number): Promise<void> {
   const [number, version] = program.split('.').map(Number) as [number, number]
   const words = [0x8000_0028, 1, 0, 2, number, version, 0, 7, 0, 0, 0]
   const call = Buffer.alloc(4 * words.length)
@@ -92,7 +92,9 @@ function probeRpc(socket: Duplex, program: string, place: string, timeoutMs: num
       socket.pause().off('data', onData).off('close', finish)
       if (reply.toString('latin1', 24, 32) === 'STARTTLS') return resolve()
       const hint = 'give the server "trust"; if it is no RPC server, leave out --rpc'
-      reject(new StackError('ERR_PROTOCOL', `${place} does not answer RPC's probe with STARTTLS`, { hint }))
+      reject(
+        new StackError('ERR_PROTOCOL', `${endpoint} does not answer RPC's probe with STARTTLS`, { hint }),
+      )
     }
     const onData = (chunk: Buffer): void => {
       reply = Buffer.concat([reply, chunk])
@@ -159,7 +161,7 @@ function converse(tls: TLSSocket, socket: Duplex, timeoutMs: number, signal: Abo
 export async function recordHandshake(invocation: Invocation, target: string): Promise<RecordedHandshake> {
   const { args, out, signal } = invocation
   const { host, port } = targetOf(target)
-  const place = `${host} port ${port}`
+  const endpoint = `${host} port ${port}`
   const name = args.string('name') ?? host
   const timeoutMs = args.number('timeout') ?? TIMEOUT_MS
   const program = args.string('program') ?? (args.flag('rpc') ? '100000.2' : undefined)
@@ -174,10 +176,10 @@ export async function recordHandshake(invocation: Invocation, target: string): P
   const own =
     certificate === undefined ? null : certifiedKeyOf(readKeyHolder(certificate, args.string('key')))
 
-  const socket = await out.waitFor(`connecting to ${place}`, dial(invocation, host, port, timeoutMs))
+  const socket = await out.waitFor(`connecting to ${endpoint}`, dial(invocation, host, port, timeoutMs))
   socket.on('error', () => {})
   try {
-    if (program !== undefined) await probeRpc(socket, program, place, timeoutMs)
+    if (program !== undefined) await probeRpc(socket, program, endpoint, timeoutMs)
     const recording: RecordedBytes[] = []
     const keyLog: string[] = []
     const tls = connectTls({
@@ -189,21 +191,21 @@ export async function recordHandshake(invocation: Invocation, target: string): P
       ...(own === null ? {} : { key: own.key, cert: own.chain }),
     })
     tls.on('keylog', line => keyLog.push(line.toString()))
-    const outcome = await out.waitFor(`waiting for ${place}`, converse(tls, socket, timeoutMs, signal))
+    const outcome = await out.waitFor(`waiting for ${endpoint}`, converse(tls, socket, timeoutMs, signal))
     tls.destroy()
     signal.throwIfAborted()
     const messages = tlsMessages(recording, keyLog)
-    if (!messages.some(({ from }) => from === 'server')) throw notTls(place, recording, outcome.failure)
-    return { ...handshakeStory(messages), ...outcome, name, place, recording, messages }
+    if (!messages.some(({ from }) => from === 'server')) throw notTls(endpoint, recording, outcome.failure)
+    return { ...handshakeStory(messages), ...outcome, name, place: endpoint, recording, messages }
   } finally {
     socket.destroy()
   }
 }
 
-function notTls(place: string, recording: readonly RecordedBytes[], failure: string | null): StackError {
+function notTls(endpoint: string, recording: readonly RecordedBytes[], failure: string | null): StackError {
   const answer = recording.find(({ from }) => from === 'server')?.bytes.toString('latin1', 0, 40)
   const reason = answer === undefined ? failure : `it answers "${printable(answer.split(/\r?\n/)[0]!)}"`
-  return new StackError('ERR_PROTOCOL', `${place} does not speak TLS: ${reason}`, {
+  return new StackError('ERR_PROTOCOL', `${endpoint} does not speak TLS: ${reason}`, {
     hint: 'for RPC, the store or NFS add --rpc; a node without "trust" talks in plain text',
   })
 }

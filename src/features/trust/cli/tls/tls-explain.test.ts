@@ -133,9 +133,9 @@ describe('putnext tls explain', () => {
     })
     const files = join(directory, 'out')
     await run(`ca issue person bob --lab shop -o ${files}`)
-    for (const place of ['b:7', 'b.shop:111 --rpc'])
+    for (const location of ['b:7', 'b.shop:111 --rpc'])
       expect(
-        await explain(`${place} --node shop/a --cert ${files}/bob.crt --key ${files}/bob.key`),
+        await explain(`${location} --node shop/a --cert ${files}/bob.crt --key ${files}/bob.key`),
       ).toMatchObject({
         code: 0,
         isTrusted: true,

@@ -110,8 +110,12 @@ export class Logins {
         groups: user.roles.filter(role => IDENTITY_NAME.test(role)),
         lifetimeMs: Math.min(lifetimeMs, this.issuer.setup.lifetimeMs),
       }
-      const asker = { by: `person:${name}`, proof: 'password' } as const
-      const chain = this.issuer.issue(order, { cause: `a login from ${address}`, asker }, accountOf(user))
+      const requester = { by: `person:${name}`, proof: 'password' } as const
+      const chain = this.issuer.issue(
+        order,
+        { cause: `a login from ${address}`, asker: requester },
+        accountOf(user),
+      )
       this.reviewLater()
       await this.save()
       return {

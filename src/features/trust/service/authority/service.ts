@@ -112,7 +112,7 @@ export class AuthorityService {
       monotonicMs: () => runtime.clock.now() / 1_000,
       random: runtime.identity,
       report: (action, text, by) => {
-        const { cause, asker } = typeof by === 'string' ? { cause: by, asker: undefined } : by
+        const { cause, asker: requester } = typeof by === 'string' ? { cause: by, asker: undefined } : by
         this.counted[action]++
         runtime.event('info', `authority.${action}`, `${text}; by ${cause}`)
         if (action === 'issued' || action === 'revoked')
@@ -120,7 +120,10 @@ export class AuthorityService {
             kind: 'trust',
             text: `${action === 'issued' ? 'issues' : 'revokes'} the certificate ${text}`,
           })
-        const entry = context.audit?.record({ action: `authority.${action}`, detail: { text, cause } }, asker)
+        const entry = context.audit?.record(
+          { action: `authority.${action}`, detail: { text, cause } },
+          requester,
+        )
         if (entry !== undefined) this.entries.push(entry)
         entry?.catch(() => {})
         if (action === 'issued') this.warnOfEnd(signer.chain[0]!.untilMs)
@@ -438,8 +441,8 @@ function ownTrust({ host, name }: ServiceContext): TlsTrust {
 function readSigner({ directory, certificate, key }: AuthorityConfig, { path }: ServiceContext): KeyHolder {
   if (certificate === undefined && key === undefined) return readAuthority(path(directory)).authority
   const usual = holderFiles(directory, 'authority')
-  const place = (source: string): string => (isPem(source) ? source : path(source))
-  return readKeyHolder(place(certificate ?? usual.certificate), place(key ?? usual.key))
+  const label = (source: string): string => (isPem(source) ? source : path(source))
+  return readKeyHolder(label(certificate ?? usual.certificate), label(key ?? usual.key))
 }
 
 function rootOf({ chain }: KeyHolder, roots: readonly Certificate[], nowMs: number): Certificate {

@@ -21,7 +21,7 @@ import { LARGE_JOB_BYTES } from './threads.ts'
 const isBuilt = fs.existsSync(new URL('../../../../../../dist/service/mapreduce/thread.js', import.meta.url))
 
 let folder = ''
-let place: HostWorkplace
+let workplace: HostWorkplace
 let count = 0
 const at = (name: string): string => join(folder, name)
 function write(name: string, content: string | Buffer): string {
@@ -32,11 +32,11 @@ function write(name: string, content: string | Buffer): string {
 beforeEach(() => {
   folder = fs.mkdtempSync(join(tmpdir(), 'putnext-place-'))
   fs.mkdirSync(at('scratch'))
-  place = new HostWorkplace(at('scratch'), 1)
+  workplace = new HostWorkplace(at('scratch'), 1)
   write('in', 'a\nb\n')
 })
 afterEach(async () => {
-  await place.close()
+  await workplace.close()
   fs.rmSync(folder, { recursive: true })
 })
 
@@ -49,7 +49,7 @@ const workOf = (spec: JobSpec, job = Buffer.from(spec.secret).toString('hex')) =
 /** Runs a map task on all of the job's first input. @returns its output */
 async function map(spec: JobSpec, more: Partial<MapWork> = {}): Promise<string> {
   const into = at(`part-${++count}`)
-  await place.map({ ...workOf(spec), file: 0, start: 0, end: spec.files[0]!.size, into, ...more })
+  await workplace.map({ ...workOf(spec), file: 0, start: 0, end: spec.files[0]!.size, into, ...more })
   return fs.readFileSync(into, 'utf8')
 }
 
@@ -198,14 +198,14 @@ describe.skipIf(!isBuilt)(titled('tasks on threads', isBuilt ? '' : 'dist is not
     const path = write('catch.mjs', module)
     const spec = specOf(path, { reduce: path, reduces: 1, inputs: [write('in', 'line\n'.repeat(20_000))] })
     const work = { ...workOf(spec), file: 0, start: 0, end: spec.files[0]!.size }
-    const { size } = await place.map({ ...work, into: 'run' })
+    const { size } = await workplace.map({ ...work, into: 'run' })
     fs.truncateSync(at('scratch/run'), size - 9)
     await expect(
-      place.reduce({ ...workOf(spec), runs: [{ name: 'run', offset: 0, size }], into: at('part') }),
+      workplace.reduce({ ...workOf(spec), runs: [{ name: 'run', offset: 0, size }], into: at('part') }),
     ).rejects.toMatchObject({ name: 'WorkerTrouble', message: `${at('scratch/run')} is shorter than it was` })
     expect(fs.existsSync(at('part'))).toBe(false)
     fs.rmSync(at('scratch'), { recursive: true })
-    await expect(place.map({ ...work, into: 'run' })).rejects.toMatchObject({ name: 'WorkerTrouble' })
+    await expect(workplace.map({ ...work, into: 'run' })).rejects.toMatchObject({ name: 'WorkerTrouble' })
   })
 
   it('a program that is killed fails, and one that leaves input unread is warned of', async () => {
@@ -259,8 +259,8 @@ it.skipIf(!isBuilt)(
       write('in', `${'a'.repeat(1_023)}\n`.repeat(lines))
       await map(specOf('cat'), { job: 'job' })
       posts.mockClear()
-      await place.release('job')
-      place.prepare()
+      await workplace.release('job')
+      workplace.prepare()
       return posts.mock.calls.filter(([task]) => task.kind === 'warm').length
     }
     const large = LARGE_JOB_BYTES / 1_024

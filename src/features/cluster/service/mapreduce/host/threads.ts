@@ -17,7 +17,7 @@ import type { ThreadAnswer, ThreadTask } from './thread.ts'
 const FILE = 'service/mapreduce/thread.js'
 
 const END_MS = 1_000
-const LOOK_MS = 20
+const POLL_MS = 20
 /** Interval between checks that a task has moved to another record, in ms. */
 const RECORD_MS = 200
 /** Time without tasks after which fresh threads are started, in ms. Starting them earlier would slow the job's end. */
@@ -189,8 +189,8 @@ async function end(worker: Worker, programs: Set<number>): Promise<void> {
   if (programs.size > 0) {
     worker.postMessage({ kind: 'end' } satisfies ThreadTask)
     const isOver = (): boolean => programs.size === 0
-    for (let left = END_MS; !isOver() && left > 0; left -= LOOK_MS)
-      await new Promise(resolve => setTimeout(resolve, LOOK_MS))
+    for (let left = END_MS; !isOver() && left > 0; left -= POLL_MS)
+      await new Promise(resolve => setTimeout(resolve, POLL_MS))
   }
   await worker.terminate()
   for (const pid of programs) killPiped(pid)

@@ -21,12 +21,12 @@ export async function knownJobs(store: StoreClient, cluster: string, job?: strin
   const xdr = new XdrBytes()
   const inTurn = range.values.toSorted((a, b) => (a.createRevision < b.createRevision ? -1 : 1))
   return inTurn.flatMap(({ key, value }) => {
-    const [place, what] = [key.slice(0, key.lastIndexOf('/')), key.slice(key.lastIndexOf('/') + 1)]
+    const [location, what] = [key.slice(0, key.lastIndexOf('/')), key.slice(key.lastIndexOf('/') + 1)]
     if (what !== 'spec') return []
-    const state = values.get(`${place}/state`)
+    const state = values.get(`${location}/state`)
     return [
       {
-        job: place.slice(jobsOf(cluster).length),
+        job: location.slice(jobsOf(cluster).length),
         spec: xdr.decode(jobSpecXdr, value),
         state: state === undefined ? null : xdr.decode(jobStateXdr, state),
       },

@@ -31,11 +31,11 @@ import { splitsOf } from './splits.ts'
 import { Tally } from './tally.ts'
 import { Workers } from './workers.ts'
 
-const LOOK_MS = 200
+const POLL_MS = 200
 /** Interval between two progress reports to watchers, in ms. */
 const REPORT_MS = 300
 /** How long the store keeps a finished job for its submitter, in ms. */
-const KEPT_MS = 600_000
+const RETENTION_MS = 600_000
 
 export async function leadJob(piece: Piece, given: MapReduceWorkerContext): Promise<void> {
   const { cluster } = given
@@ -118,7 +118,7 @@ class JobMaster {
 
   async run(): Promise<void> {
     const { plan, piece, spec } = this
-    const { place } = this.given
+    const { workplace } = this.given
     const draft = draftOf(spec, piece.name)
     try {
       if (!this.isEnding) {
@@ -128,13 +128,13 @@ class JobMaster {
       piece.check()
       if (plan.problem === null) await this.publishOutput(draft)
       await this.publishPhase(plan.problem === null ? JobPhase.DONE : JobPhase.FAILED)
-      if (plan.problem !== null) await place.discard(draft)
+      if (plan.problem !== null) await workplace.discard(draft)
       await this.forget()
     } catch (error) {
       // Removing a job also stops this member's work on it, so the error may not be `Cancelled`. Check the store too.
       if (!(error instanceof Cancelled || (await this.isGone()))) throw error
       await this.forget()
-      await place.discard(draft)
+      await workplace.discard(draft)
       throw new Cancelled(`${piece.name} was cancelled`)
     } finally {
       await this.workers.close()
@@ -149,7 +149,7 @@ class JobMaster {
         [draftPart(index, made!.attempt), partName(index), this.sizes.get(made!.attempt)] as const,
     )
     try {
-      await this.given.place.publish(draft, this.spec.output, parts)
+      await this.given.workplace.publish(draft, this.spec.output, parts)
     } catch (error) {
       this.piece.check()
       this.plan.problem = this.unwritten(error)
@@ -159,7 +159,7 @@ class JobMaster {
   /** Fails early: an output that cannot be written now could not be written later either. */
   private async beginOutput(draft: string): Promise<void> {
     try {
-      await this.given.place.beginOutput(draft)
+      await this.given.workplace.beginOutput(draft)
     } catch (error) {
       this.piece.check()
       this.plan.problem = this.unwritten(error)
@@ -188,7 +188,7 @@ class JobMaster {
       const woken = new Promise<void>(resolve => {
         this.wake = resolve
       })
-      for (const name of workers.look(() => this.wake())) plan.gone(name)
+      for (const name of workers.reconcile(() => this.wake())) plan.gone(name)
       const seats = workers.seats
       // Also check the workers whose outputs a former master recorded.
       for (const { made } of plan.maps)
@@ -203,7 +203,7 @@ class JobMaster {
       if (this.nowMs - this.reportedMs >= REPORT_MS)
         await this.publishPhase(plan.isMapped ? JobPhase.REDUCING : JobPhase.MAPPING)
       if (plan.problem === null && !plan.isDone)
-        await Promise.race([woken, delay(this.given.host.runtime, LOOK_MS)])
+        await Promise.race([woken, delay(this.given.host.runtime, POLL_MS)])
     }
   }
 
@@ -352,7 +352,7 @@ class JobMaster {
       problem: (plan.problem ?? '').slice(0, 1_000),
     }
     const isOver = phase === JobPhase.DONE || phase === JobPhase.FAILED
-    const lease = isOver ? (await piece.store.grant({ ttlMs: KEPT_MS, savepoint: false })).lease : 0n
+    const lease = isOver ? (await piece.store.grant({ ttlMs: RETENTION_MS, savepoint: false })).lease : 0n
     const ofSpec = specKey(given.cluster, piece.name)
     const operations = [put(stateKey(given.cluster, piece.name), this.xdr.encode(jobStateXdr, state), lease)]
     const [ofSizes, ofSources] = [sizesKey(given.cluster, piece.name), sourcesKey(given.cluster, piece.name)]

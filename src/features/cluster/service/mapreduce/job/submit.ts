@@ -160,11 +160,11 @@ function removeUnless(
   const xdr = new XdrBytes()
   const work = clusterKeys(cluster).work(`${GROUP}/${job}`)
   return store.transact(async txn => {
-    const [piece, stored] = await Promise.all([txn.get(work), txn.get(stateKey(cluster, job))])
+    const [chunk, stored] = await Promise.all([txn.get(work), txn.get(stateKey(cluster, job))])
     const state = stored === null ? null : xdr.decode(jobStateXdr, stored)
     if (state !== null && isKept(state)) return state
     // Only mark the job's work entry as over: the master removes the entry once it has stopped.
-    if (piece !== null) txn.put(work, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, piece), isOver: true }))
+    if (chunk !== null) txn.put(work, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, chunk), isOver: true }))
     for (const keyOf of [specKey, stateKey, sourcesKey, sizesKey]) txn.remove(keyOf(cluster, job))
     return null
   })

@@ -56,7 +56,7 @@ export class Workers {
    * @param onAnswer - called when a new worker answers
    * @returns the names of the workers that are gone
    */
-  look(onAnswer: () => void): string[] {
+  reconcile(onAnswer: () => void): string[] {
     const { host, port = MAPREDUCE_PORT, member } = this.given
     const members = new Map((member.view?.members ?? []).map(seat => [seat.name, seat]))
     const gone: string[] = []

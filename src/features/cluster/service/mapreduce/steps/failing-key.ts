@@ -14,7 +14,7 @@ class SomeKeys extends Merge {
   constructor(sources: readonly BytesSource[], from: number, to: number) {
     super(sources)
     this.to = to
-    this.look()
+    this.check()
     while (this.index < from && super.first !== null) this.next()
   }
 
@@ -24,10 +24,10 @@ class SomeKeys extends Merge {
 
   override next(): void {
     super.next()
-    this.look()
+    this.check()
   }
 
-  private look(): void {
+  private check(): void {
     const run = super.first
     if (run === null || (this.index >= 0 && this.key.is(run))) return
     this.key.set(run)

@@ -25,8 +25,8 @@ const environmentOf = ({ file }: Origin): Record<string, string> => ({
 
 export const programMapper =
   (command: string, folder = '.'): Mapper =>
-  async (batches, taker, origin, skip) => {
-    const line = (bytes: Buffer, from: number, to: number): void => taker.line(bytes, from, to)
+  async (batches, assignee, origin, skip) => {
+    const line = (bytes: Buffer, from: number, to: number): void => assignee.line(bytes, from, to)
     const chunks = chunksOf(notingBytes(batches, origin), skip)
     const first = chunks.next()
     // As in Hadoop, a program with no input produces no output.
@@ -38,8 +38,8 @@ export const programMapper =
   }
 
 /** Runs a program, and clears its recorded input range when it ends. */
-const runStep: typeof runStepProgram = (place, input) =>
-  runStepProgram(place, input).finally(() => currentRecord.setRange(''))
+const runStep: typeof runStepProgram = (program, input) =>
+  runStepProgram(program, input).finally(() => currentRecord.setRange(''))
 
 /**
  * Records the range of input given to a program. The range starts at the first line, since a program may buffer any of

@@ -10,7 +10,7 @@ import type { BytesSource } from './bytes-source.ts'
 const LF = 10
 const CR = 13
 const CHUNK_BYTES = 1_048_576
-const LOOK_BYTES = 65_536
+const SCAN_BYTES = 65_536
 
 /** A batch of whole lines with their line endings. A file's last line may have no ending. */
 export interface Lines {
@@ -28,16 +28,16 @@ const lineFrom = (source: BytesSource, position: number): number =>
 
 /** Returns the offset after the next line ending. */
 export function nextLine(source: BytesSource, position: number): number {
-  const look = Buffer.allocUnsafe(LOOK_BYTES)
+  const buffer = Buffer.allocUnsafe(SCAN_BYTES)
   for (let at = position; at < source.size;) {
-    const size = source.read(look, at)
+    const size = source.read(buffer, at)
     if (size === 0) break
-    const end = endOfLine(look, 0, size)
+    const end = endOfLine(buffer, 0, size)
     if (end < 0) {
       at += size
       continue
     }
-    if (look[end] === LF) return at + end + 1
+    if (buffer[end] === LF) return at + end + 1
     const next = Buffer.alloc(1)
     return at + end + (source.read(next, at + end + 1) === 1 && next[0] === LF ? 2 : 1)
   }

@@ -12,18 +12,18 @@ const CHUNK_BYTES = 262_144
 /**
  * Unpacks a gzip file into a temporary file, which is unlinked and disappears when the returned source is closed.
  * @param path - name of the file, for messages
- * @param place - a directory with enough space
+ * @param location - a directory with enough space
  * @param onProgress - called with the number of bytes unpacked
  * @throws StackError `ERR_DAMAGED`; `ERR_NOT_FOUND` if gzip is not installed
  */
 export async function unpacked(
   packed: BytesSource,
   path: string,
-  place: string,
+  location: string,
   onProgress: (bytes: number) => void = () => {},
 ): Promise<HostFileSource> {
-  const output = openSync(place, 'wx+')
-  rmSync(place)
+  const output = openSync(location, 'wx+')
+  rmSync(location)
   const program = spawn('gzip', ['-dc'])
   try {
     let problem = ''

@@ -381,8 +381,8 @@ describe('values and keys stay as they are', () => {
       fc.constantFrom(...hard.map(hex => Buffer.from(hex, 'hex'))),
     )
     await fc.assert(
-      fc.property(fc.array(piece), pieces => {
-        const bytes = Buffer.concat(pieces)
+      fc.property(fc.array(piece), chunks => {
+        const bytes = Buffer.concat(chunks)
         expect(encode(decodeText(bytes, 0, bytes.length))).toEqual(bytes)
       }),
     )

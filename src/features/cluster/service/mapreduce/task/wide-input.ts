@@ -14,20 +14,20 @@ export function utf16Of(source: BytesSource): string | null {
 }
 
 /**
- * @param place - where to create the temporary file, which is unlinked and disappears with the source
+ * @param path - where to create the temporary file, which is unlinked and disappears with the source
  * @throws StackError `ERR_BAD_CONFIG` if the bytes are invalid in that encoding
  */
 export function asUtf8(
   source: BytesSource,
   name: string,
   encoding: string,
-  place: string,
+  path: string,
   onProgress: (bytes: number) => void,
 ): HostFileSource {
   const decoder = new TextDecoder(encoding, { fatal: true })
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
-  const output = openSync(place, 'wx+')
-  rmSync(place)
+  const output = openSync(path, 'wx+')
+  rmSync(path)
   try {
     for (let position = 0, size = -1; size !== 0; position += size) {
       size = source.read(chunk, position)

@@ -25,9 +25,9 @@ const ACCOUNT = v.object({ node: v.object({ name: v.string(), names: v.array(v.s
 
 /** @param text - `HOST`, `HOST:PORT` or `https://HOST:PORT` @throws StackError `ERR_BAD_ADDRESS` */
 export function authorityUrl(text: string): URL {
-  const place = isIPv6(text) ? `[${text}]` : text.replace(/^https:\/\/([^/]*).*$/, '$1')
-  const whole = `https://${place}${/:[0-9]+$/.test(place) ? '' : `:${AUTHORITY_PORT}`}`
-  if (/^[\w.:[\]-]+$/.test(place) && URL.canParse(whole)) return new URL(whole)
+  const endpoint = isIPv6(text) ? `[${text}]` : text.replace(/^https:\/\/([^/]*).*$/, '$1')
+  const whole = `https://${endpoint}${/:[0-9]+$/.test(endpoint) ? '' : `:${AUTHORITY_PORT}`}`
+  if (/^[\w.:[\]-]+$/.test(endpoint) && URL.canParse(whole)) return new URL(whole)
   throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not the address of a CA`, {
     hint: `write ADDRESS or ADDRESS:PORT, as 10.77.1.1 or [fd00::1]:${AUTHORITY_PORT}`,
   })

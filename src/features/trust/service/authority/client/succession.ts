@@ -26,7 +26,7 @@ const REVIEW_MS_MIN = 100
 const REVIEWS_PER_ORDER = 20
 
 const issuedMsOf = ({ fromMs }: Validity): number => fromMs + BACKDATE_MS
-const lifeMsOf = (one: Validity): number => Math.max(0, one.untilMs - issuedMsOf(one))
+const lifetimeMsOf = (one: Validity): number => Math.max(0, one.untilMs - issuedMsOf(one))
 const isValid = ({ fromMs, untilMs }: Validity, atMs: number): boolean => fromMs <= atMs && atMs <= untilMs
 
 export class CertificateSuccession {
@@ -39,8 +39,8 @@ export class CertificateSuccession {
 
   /** Time until the next decision, in ms. */
   reviewMs(current: Validity, next: Validity | null): number {
-    const lifeMs = Math.min(lifeMsOf(current), lifeMsOf(next ?? current))
-    return Math.max(REVIEW_MS_MIN, Math.min(REVIEW_MS_MAX, lifeMs / 40))
+    const lifetimeMs = Math.min(lifetimeMsOf(current), lifetimeMsOf(next ?? current))
+    return Math.max(REVIEW_MS_MIN, Math.min(REVIEW_MS_MAX, lifetimeMs / 40))
   }
 
   /**
@@ -57,7 +57,7 @@ export class CertificateSuccession {
   }
 
   private isAged(one: Validity, atMs: number): boolean {
-    return atMs >= issuedMsOf(one) + lifeMsOf(one) * this.share
+    return atMs >= issuedMsOf(one) + lifetimeMsOf(one) * this.share
   }
 
   /** False for a certificate from a clock so far behind that it would only bring the end nearer. */
@@ -86,7 +86,7 @@ export class CertificateSuccession {
     if (isRescue(authorityMs)) return ownMs >= issuedMsOf(next)
     // A third of the time in which both clocks accept both certificates is left to peers whose clocks are behind.
     const overlapMs = current.untilMs - issuedMsOf(next) - Math.abs(ownMs - authorityMs)
-    const marginMs = Math.max(0, Math.min(overlapMs / 3, lifeMsOf(next) / 6))
+    const marginMs = Math.max(0, Math.min(overlapMs / 3, lifetimeMsOf(next) / 6))
     return Math.min(ownMs, authorityMs) >= issuedMsOf(next) + marginMs
   }
 }
