@@ -3,7 +3,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { NAME_BYTES } from './member-types.ts'
 
 /** Longest name of a piece of work. */
-const CHUNK_BYTES = 255
+const PIECE_NAME_BYTES = 255
 
 export interface ClusterKeys {
   /** Prefix of all keys. */
@@ -50,7 +50,7 @@ export function checkName(name: unknown, what: string): asserts name is string {
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
 export function checkPieceName(name: unknown): asserts name is string {
-  check(name, 'piece of work', CHUNK_BYTES)
+  check(name, 'piece of work', PIECE_NAME_BYTES)
 }
 
 function check(name: unknown, what: string, most: number): asserts name is string {
