@@ -26,10 +26,10 @@ export type AssignmentRule = (
 ) => ReadonlyMap<string, bigint>
 
 /** Assigns pieces in proportion to weight, to the nearest piece, with as few moves as possible. */
-export const balanced: AssignmentRule = (pieces, assignees) => {
-  const held = new Map<bigint, number>(assignees.map(({ incarnation }) => [incarnation, 0]))
+export const balanced: AssignmentRule = (pieces, takers) => {
+  const held = new Map<bigint, number>(takers.map(({ incarnation }) => [incarnation, 0]))
   for (const { owner } of pieces) if (owner !== null) held.set(owner, (held.get(owner) ?? 0) + 1)
-  const quotas = quotasOf(pieces.length, assignees, held)
+  const quotas = quotasOf(pieces.length, takers, held)
   const result = new Map<string, bigint>()
   const homeless: string[] = []
   for (const { name, owner } of pieces) {
@@ -41,7 +41,7 @@ export const balanced: AssignmentRule = (pieces, assignees) => {
     }
   }
   // Assign round-robin, so that pieces added together are spread out.
-  let free = assignees.filter(({ incarnation }) => quotas.get(incarnation)! > 0)
+  let free = takers.filter(({ incarnation }) => quotas.get(incarnation)! > 0)
   for (let at = 0; at < homeless.length;) {
     for (const { incarnation } of free) {
       if (at === homeless.length) break

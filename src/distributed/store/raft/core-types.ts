@@ -134,7 +134,7 @@ export interface RaftOutput {
   readonly toProbe: readonly bigint[]
   /**
    * Requests for the quorum device of `members.witness`, to send once the current log and vote are durable. Pass each
-   * answer to `onDeviceAnswer()`.
+   * answer to `deviceSaid()`.
    */
   readonly toDevice: readonly Question[]
 }
