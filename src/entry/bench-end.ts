@@ -7,8 +7,8 @@
 import * as kernelNet from 'node:net'
 import { VERSION } from '../node/base/version.ts'
 import { StackError } from '../stack/base/errors.ts'
-import { fileFrames, placeOfFrame } from '../stack/base/stack-trace.ts'
-import { withPlace } from '../stack/base/user-code.ts'
+import { fileFrames, locationOfFrame } from '../stack/base/stack-trace.ts'
+import { withLocation } from '../stack/base/user-code.ts'
 import { makeSharedMemory } from '../stack/host/shared-memory.ts'
 import { loadShim } from '../stack/host/shim.ts'
 import { IpcPort } from '../stack/ipc/node/port.ts'
@@ -53,7 +53,7 @@ const meter = new Meter(host?.runtime.arena.copies ?? null)
 
 function onEvent({ name, text }: StackEvent): void {
   if (name !== 'stream.module-fault') return
-  fail(withPlace(text.split('\n', 1)[0]!, placeOfFrame(fileFrames(text)[0])))
+  fail(withLocation(text.split('\n', 1)[0]!, locationOfFrame(fileFrames(text)[0])))
 }
 
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {

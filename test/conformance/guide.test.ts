@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { COMMANDS } from '../../src/lab/sim/script/commands.ts'
 import { Session } from '../../src/lab/sim/script/session.ts'
-import { POLL_EVENTS } from '../../src/lab/sim/script/socket-look.ts'
+import { POLL_EVENTS } from '../../src/lab/sim/script/socket-state.ts'
 import { parseTranscript, play, showCase } from './transcript.ts'
 
 const GUIDE = readFileSync('docs/guides/scripting-tcp.md', 'utf8')

@@ -19,7 +19,7 @@ import { TUNNEL_COUNTERS } from '../../src/stack/driver/wireguard/counters.ts'
 import type { WireguardLink } from '../../src/stack/driver/wireguard/driver.ts'
 import { tunnelHost } from '../../src/stack/driver/wireguard/host.ts'
 import { COOKIE_REPLY, INITIATION, INITIATION_BYTES } from '../../src/stack/driver/wireguard/messages.ts'
-import { hasNativeWay } from '../../src/stack/driver/wireguard/native.ts'
+import { hasNativePath } from '../../src/stack/driver/wireguard/native.ts'
 import { parseKey } from '../../src/stack/driver/wireguard/primitives.ts'
 import { Tunnel } from '../../src/stack/driver/wireguard/tunnel.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
@@ -155,7 +155,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
   })
 
   describe.each(['portable', 'native'])('the %s way', way => {
-    beforeEach(({ skip }) => skip(way === 'native' && !hasNativeWay(shim), 'the native addon has no cipher'))
+    beforeEach(({ skip }) => skip(way === 'native' && !hasNativePath(shim), 'the native addon has no cipher'))
 
     it('initiates over IPv6 with a preshared key, and carries TCP in both families', async () => {
       await configure(PSK)
@@ -214,7 +214,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
   ] as const)(
     'answers a peer behind a firewall from %s, until that address goes',
     async ([address, called, left], { skip }) => {
-      skip(!hasNativeWay(shim), 'the native addon has no cipher')
+      skip(!hasNativePath(shim), 'the native addon has no cipher')
       const remove = await addAddress(address)
       await filter('input', ONLY_ANSWERS)
       await start('native')

@@ -187,7 +187,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
   it('a killed node resets idle connections and refuses new ones; one that lost its power says nothing', async () => {
     const text = 'version: 1\nname: pnt\nnodes: { a: { services: [echo] }, b: }\nlinks: [a -- b]'
     await bringUp(FEATURES, parseLab('pnt.yaml', text), options())
-    const guards = (): number => markedProcesses(lab().place.site.mark).filter(guardedBy).length
+    const guards = (): number => markedProcesses(lab().context.site.mark).filter(guardedBy).length
     const open = (): Socket => connectInside(shim!, 'pnt-b', '10.77.1.2', 7)
     const failure = async (socket: Socket): Promise<unknown> => (await once(socket, 'error'))[0].code
     const idle = open()

@@ -6,7 +6,7 @@ import type { PacketEntry, PlumbingEntry, TimelineEntry } from '../../src/node/w
 import { BUDGETS } from '../../src/node/watch/event-tap.ts'
 import { NodeWatch, type NodeWatchOptions } from '../../src/node/watch/node-watch.ts'
 import { HEAD_BYTES } from '../../src/node/watch/packet-ring.ts'
-import { UNNAMED_MAX } from '../../src/node/watch/plumbing-look.ts'
+import { UNNAMED_MAX } from '../../src/node/watch/plumbing-snapshot.ts'
 import { COUNTED_PACKETS, PLUMBING_US } from '../../src/node/watch/stack-probe.ts'
 import { parseAddress } from '../../src/stack/base/address/address.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'

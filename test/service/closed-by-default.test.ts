@@ -17,7 +17,7 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { JobsV1Client } from '../../src/features/cluster/service/jobs/jobs-types.ts'
 import { MountV3Client } from '../../src/features/nfs/service/protocol/mount3-types.ts'
-import { declaredServices, servicePlaces } from '../../src/node/config/services.ts'
+import { declaredServices, serviceEndpoints } from '../../src/node/config/services.ts'
 import { Wires } from '../../src/node/links/wires.ts'
 import { isGuarded } from '../../src/node/services/declaration.ts'
 import { connect } from '../../src/stack/socket/net/net.ts'
@@ -120,7 +120,9 @@ it('each service is in one of the three lists', () => {
 
 it.each(Object.keys(GUARDED))('%s refuses another host, and names the line to add', async service => {
   const [server, stranger] = await startPair({ services: GUARDED[service] })
-  const places = servicePlaces(FEATURES, server.config.services).filter(({ owner }) => owner.name === service)
+  const places = serviceEndpoints(FEATURES, server.config.services).filter(
+    ({ owner }) => owner.name === service,
+  )
   expect(places).not.toEqual([])
   for (const { protocol, port, owner } of places)
     for (const [address, own] of [

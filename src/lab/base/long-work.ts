@@ -9,7 +9,7 @@ export interface LongWork {
 }
 
 /** Yields, so that an interrupt is noticed. @throws the signal's reason */
-export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
+export async function yieldToLoop(signal: AbortSignal | undefined): Promise<void> {
   await new Promise(resolve => setImmediate(resolve))
   signal?.throwIfAborted()
 }
@@ -27,11 +27,11 @@ export async function stepThrough<T>(
   act: (item: T) => void,
   now: () => number = () => performance.now(),
 ): Promise<void> {
-  let saidAt = now()
+  let reportedAt = now()
   for (const [done, item] of items.entries()) {
-    await giveWay(signal)
-    if (now() - saidAt >= SILENCE_MS) {
-      saidAt = now()
+    await yieldToLoop(signal)
+    if (now() - reportedAt >= SILENCE_MS) {
+      reportedAt = now()
       say?.(`${done} of ${items.length} ${what}`)
     }
     act(item)

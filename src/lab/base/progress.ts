@@ -18,18 +18,18 @@ export class LabProgress {
   /** Description of each node's pending step, in start order. */
   private readonly waiting = new Map<string, string>()
   private done = 0
-  private saidAt: number
+  private reportedAt: number
 
   /** @param now - returns the time in milliseconds */
-  constructor(total: number, say: (text: string) => void, now: () => number = () => performance.now()) {
+  constructor(total: number, report: (text: string) => void, now: () => number = () => performance.now()) {
     this.total = total
-    this.say = say
+    this.say = report
     this.now = now
-    this.saidAt = now()
+    this.reportedAt = now()
   }
 
   private report(text: string): void {
-    this.saidAt = this.now()
+    this.reportedAt = this.now()
     this.say(text)
   }
 
@@ -47,12 +47,13 @@ export class LabProgress {
     this.waiting.delete(node)
     this.done++
     if (this.total <= SMALL_LAB) this.report(text)
-    else if (this.done === this.total || this.now() - this.saidAt >= COUNT_EVERY_MS) this.report(this.count)
+    else if (this.done === this.total || this.now() - this.reportedAt >= COUNT_EVERY_MS)
+      this.report(this.count)
   }
 
   /** Reports the pending nodes after a long silence. Call it periodically. */
   tick(): void {
-    if (this.now() - this.saidAt < SILENCE_MS || this.waiting.size === 0) return
+    if (this.now() - this.reportedAt < SILENCE_MS || this.waiting.size === 0) return
     const named = [...this.waiting.values()].slice(0, NAMED_MAX)
     const more = this.waiting.size - named.length
     this.report(`${this.count}; waiting for ${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`)

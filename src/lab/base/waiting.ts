@@ -1,17 +1,17 @@
 /** Reports what a command is waiting for, but only if the wait takes seconds. */
 
-const PATIENCE_MS = 1_500
+const TIMEOUT_MS = 1_500
 
 /**
  * @param what - the awaited step, such as `n1 to answer`
  * @param work - the promise to wait for
  */
 export async function reportIfSlow<T>(
-  say: ((text: string) => void) | undefined,
+  report: ((text: string) => void) | undefined,
   what: string,
   work: Promise<T>,
 ): Promise<T> {
-  const timer = setTimeout(() => say?.(`waiting for ${what}`), PATIENCE_MS)
+  const timer = setTimeout(() => report?.(`waiting for ${what}`), TIMEOUT_MS)
   try {
     return await work
   } finally {

@@ -106,11 +106,11 @@ export class PcapngRecording {
   }
 
   /** @param packet - its bytes are copied */
-  add(linkId: number, { timeUs, bytes, original, isSent, comment: remark }: RecordedPacket): void {
+  add(linkId: number, { timeUs, bytes, original, isSent, comment: note }: RecordedPacket): void {
     if (this.isFull) return
     const captured = Math.min(bytes.length, this.snaplen)
     const { interfaceId, name } = this.links[linkId]!
-    const text = name === null ? remark : commentWithLink(name, remark)
+    const text = name === null ? note : commentWithLink(name, note)
     const comment = text === '' ? null : Buffer.from(text)
     const flags = isSent ? pcapng.FLAG_OUTBOUND : pcapng.FLAG_INBOUND
     const at = this.reserve(pcapng.packetBlockBytes(captured, comment?.length))

@@ -13,9 +13,9 @@ links:
 const withEvent = (event: string): string => `${FILE}events:\n  - at 1s: ${event}`
 
 function warningsOf(text: string): string {
-  const told: string[] = []
-  parseLab('f', text, { warn: one => void told.push(one) })
-  return told.join('\n')
+  const reported: string[] = []
+  parseLab('f', text, { warn: one => void reported.push(one) })
+  return reported.join('\n')
 }
 
 it('a running lab keeps its port offset until another is given', () => {

@@ -3,7 +3,7 @@
  * example to remove its lab. `refuseIgnored` keeps it from running.
  */
 import { impairEntries, loneImpairKeys } from '../../node/config/impair-entries.ts'
-import { eventPlaces, splitWords } from '../../node/config/impair-words.ts'
+import { eventPaths, splitWords } from '../../node/config/impair-words.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { type ConfigFile, NO_FILE } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
@@ -32,7 +32,7 @@ function loneShareModules({ shareModules }: LabInput, { mode, shareProcesses }: 
 
 /** A link's values are laid over those of `defaults`, and an event with `keep=yes` over both. */
 function loneLinkValues(written: LabInput): Complaint[] {
-  const kept = eventPlaces(written).filter(([, values]) => 'keep' in values)
+  const kept = eventPaths(written).filter(([, values]) => 'keep' in values)
   const all = impairEntries(written)
   const usual = all.filter(([path]) => path[0] === 'defaults' && path[1] === 'link')
   return loneImpairKeys(written, path => [
@@ -43,7 +43,7 @@ function loneLinkValues(written: LabInput): Complaint[] {
 
 /** With `keep=yes`, only the link's values at that time can tell. */
 const loneEventValues = (written: LabInput): Complaint[] =>
-  eventPlaces(written).flatMap(([path, impair]) =>
+  eventPaths(written).flatMap(([path, impair]) =>
     'keep' in impair ? [] : loneImpairKeys({ impair }).map(({ message }) => ({ path, message })),
   )
 

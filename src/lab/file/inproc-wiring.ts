@@ -62,16 +62,16 @@ export function wiresAt(wires: readonly PlannedWire[], node: string): readonly P
   return byNode.get(node) ?? []
 }
 
-const placesByLink = new WeakMap<LabLink, Map<string, number>>()
+const positionsByLink = new WeakMap<LabLink, Map<string, number>>()
 
 /** The index of a node among a link's ends. */
 function placeOn(link: LabLink, node: string): number {
-  let places = placesByLink.get(link)
-  if (places === undefined) {
-    places = new Map(link.ends.map((end, place) => [end.node, place] as const).reverse())
-    placesByLink.set(link, places)
+  let positions = positionsByLink.get(link)
+  if (positions === undefined) {
+    positions = new Map(link.ends.map((end, position) => [end.node, position] as const).reverse())
+    positionsByLink.set(link, positions)
   }
-  return places.get(node) ?? -1
+  return positions.get(node) ?? -1
 }
 
 /** A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires. */

@@ -144,7 +144,7 @@ export function idleKeys(
 ): Complaint[] {
   const ethernet = input.ethernet === true
   const found: Complaint[] = []
-  const look = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
+  const poll = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
     for (const [key, value] of Object.entries(keys)) {
       if (asksForNothing(key, value)) continue
       const needs = value === undefined ? [] : (needsOf(features, level, key) ?? [])
@@ -159,11 +159,11 @@ export function idleKeys(
   }
   const usual = input.defaults?.node?.kind ?? 'stack'
   const kinds = Object.values(input.nodes).map(node => node?.kind ?? usual)
-  look('lab', input, [], ['stack'])
-  look('node', input.defaults?.node ?? {}, ['defaults', 'node'], kinds)
+  poll('lab', input, [], ['stack'])
+  poll('node', input.defaults?.node ?? {}, ['defaults', 'node'], kinds)
   for (const [name, node] of Object.entries(input.nodes))
-    look('node', node ?? {}, ['nodes', name], [node?.kind ?? usual])
-  look('link', input.defaults?.link ?? {}, ['defaults', 'link'], ['stack'])
-  for (const [i, link] of (input.links ?? []).entries()) look('link', Object(link), ['links', i], ['stack'])
+    poll('node', node ?? {}, ['nodes', name], [node?.kind ?? usual])
+  poll('link', input.defaults?.link ?? {}, ['defaults', 'link'], ['stack'])
+  for (const [i, link] of (input.links ?? []).entries()) poll('link', Object(link), ['links', i], ['stack'])
   return namedOnce(found)
 }

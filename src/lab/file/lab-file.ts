@@ -27,7 +27,7 @@ import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
 import { labSchema } from './plugin-settings.ts'
 import { queueComplaints } from './queues.ts'
-import { placeServices } from './service-places.ts'
+import { placeServices } from './service-references.ts'
 import { readWithVariables, type Variables } from './variables.ts'
 
 /** The places of services, whose options are checked with the file of each node. */
@@ -190,8 +190,8 @@ function inputOf(
 }
 
 /** The nodes of a range, and those that inherit a key, share a place in the file. */
-const distinct = (remarks: readonly Complaint[]): Complaint[] => [
-  ...new Map(remarks.map(remark => [JSON.stringify(remark), remark])).values(),
+const distinct = (notes: readonly Complaint[]): Complaint[] => [
+  ...new Map(notes.map(note => [JSON.stringify(note), note])).values(),
 ]
 
 function labMode(mode: string): LabMode {

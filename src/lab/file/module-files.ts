@@ -9,7 +9,7 @@ import { importFile, prepareFile, trialCode } from '../../node/modules/module-lo
 import type { DriverUse } from '../../node/modules/own-driver.ts'
 import { endsHere, nodesHere } from '../topology/placement.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
-import { serviceFiles } from './service-places.ts'
+import { serviceFiles } from './service-references.ts'
 
 const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: string): LabModule[] => [
   ...modules,

@@ -19,7 +19,7 @@ import { FABRIC, type LabModule, type LabNode, type Topology } from '../topology
 import { withFilter } from './filters.ts'
 import { withAutopush } from './link-autopush.ts'
 import { ETHER } from './link-modules.ts'
-import { replaceOptions } from './service-places.ts'
+import { replaceOptions } from './service-references.ts'
 import { tunnelFileOf } from './tunnels.ts'
 
 const builtin = perFeatures(features => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { parseLab } from '../../entry/lab.ts'
-import { CLEAR_WAY } from '../../node/process/port-faults.ts'
+import { CLEAR_DIRECTION } from '../../node/process/port-faults.ts'
 import type { FaultState } from './events/differences.ts'
 import { portFaultsOf } from './port-faults.ts'
 
@@ -40,7 +40,7 @@ describe('the faults of a published port', () => {
 
   it('are the impairments of the best link', () => {
     const slow = '{endpoints: [a, db], impair: {delay: 50ms, rate: 1mbit}}'
-    const way = { ...CLEAR_WAY, delayMs: 50, bitsPerSecond: 1e6 }
+    const way = { ...CLEAR_DIRECTION, delayMs: 50, bitsPerSecond: 1e6 }
     expect(faultsOf(`${slow}, {endpoints: [b, db], impair: {loss: 5%}}`)).toEqual({ in: way, out: way })
   })
 })

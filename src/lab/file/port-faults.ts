@@ -1,18 +1,18 @@
 /** The faults that a published port meets. Its clients stand behind the neighbour to which its node has the best way. */
-import { CLEAR_WAY, type PortFaults, type PortWay } from '../../node/process/port-faults.ts'
+import { CLEAR_DIRECTION, type PortDirection, type PortFaults } from '../../node/process/port-faults.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { withStackedCuts } from '../topology/stacked-links.ts'
 import type { LabLink, Topology } from '../topology/topology.ts'
 import type { FaultState } from './events/differences.ts'
 import { groupOf } from './events/partition.ts'
-import type { TrafficWay } from './events/traffic.ts'
+import type { TrafficDirection } from './events/traffic.ts'
 import { impairOf } from './impairments.ts'
 
-const SILENT_WAY: PortWay = { ...CLEAR_WAY, loss: 1 }
-const SILENT: PortFaults = { in: SILENT_WAY, out: SILENT_WAY }
+const SILENT_DIRECTION: PortDirection = { ...CLEAR_DIRECTION, loss: 1 }
+const SILENT: PortFaults = { in: SILENT_DIRECTION, out: SILENT_DIRECTION }
 
-function wayOf({ isCut, impair }: TrafficWay): PortWay {
-  if (isCut || impair === null) return isCut ? SILENT_WAY : CLEAR_WAY
+function wayOf({ isCut, impair }: TrafficDirection): PortDirection {
+  if (isCut || impair === null) return isCut ? SILENT_DIRECTION : CLEAR_DIRECTION
   const { loss, gemodel, delay, jitter, rate, partition } = parseImpairOptions(impair).out
   const [toBad, toGood, ifBad, ifGood] = gemodel ?? [0, 1, 0, loss]
   const bad = toBad === 0 ? 0 : toBad / (toBad + toGood)
@@ -20,7 +20,7 @@ function wayOf({ isCut, impair }: TrafficWay): PortWay {
   return { loss: meanLoss, delayMs: delay / 1_000, jitterMs: jitter / 1_000, bitsPerSecond: rate }
 }
 
-const inSeries = (one: PortWay, other: PortWay): PortWay => ({
+const inSeries = (one: PortDirection, other: PortDirection): PortDirection => ({
   loss: 1 - (1 - one.loss) * (1 - other.loss),
   delayMs: one.delayMs + other.delayMs,
   jitterMs: one.jitterMs + other.jitterMs,
@@ -29,7 +29,7 @@ const inSeries = (one: PortWay, other: PortWay): PortWay => ({
 
 function compare(one: PortFaults, other: PortFaults): number {
   const [a, b] = [inSeries(one.in, one.out), inSeries(other.in, other.out)]
-  const slowness = ({ bitsPerSecond }: PortWay): number => bitsPerSecond && 1 / bitsPerSecond
+  const slowness = ({ bitsPerSecond }: PortDirection): number => bitsPerSecond && 1 / bitsPerSecond
   return a.loss - b.loss || a.delayMs - b.delayMs || slowness(a) - slowness(b)
 }
 
@@ -45,7 +45,7 @@ export function portFaultsOf(topology: Topology, state: FaultState, node: string
   const through = (link: LabLink | null, peer?: string): PortFaults => {
     if (isNamed && (peer === undefined || groupOf(partition, peer) !== groupOf(partition, node)))
       return SILENT
-    const ways = (direction: 'in' | 'out', sender = ''): TrafficWay[] => [
+    const ways = (direction: 'in' | 'out', sender = ''): TrafficDirection[] => [
       {
         isCut:
           link !== null &&

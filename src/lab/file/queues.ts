@@ -1,6 +1,6 @@
 /** Checks the users' queues that a lab file's links and events name. */
 import { impairEntries } from '../../node/config/impair-entries.ts'
-import { eventPlaces } from '../../node/config/impair-words.ts'
+import { eventPaths } from '../../node/config/impair-words.ts'
 import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -30,11 +30,11 @@ export async function queuesOfLab(features: Features, { code, nodes }: Topology)
 
 /** @param content - of a lab file whose impairments are valid apart from these queues */
 export function queueComplaints(content: unknown, own?: OwnQueues): Complaint[] {
-  const places = [
+  const entries = [
     ...impairEntries(content).map(([path, { queue }]) => ({ path: [...path, 'queue'], queue })),
-    ...eventPlaces(content).map(([path, { queue }]) => ({ path, queue })),
+    ...eventPaths(content).map(([path, { queue }]) => ({ path, queue })),
   ]
-  return places.flatMap(({ path, queue }) => {
+  return entries.flatMap(({ path, queue }) => {
     try {
       if (queue) checkQueues(parseImpairOptions({ rate: '1mbit', queue }), own)
       return []

@@ -14,10 +14,10 @@ links:
 
 describe('lab/unitless', () => {
   it('numbers without a unit go on meaning what they did, and the file says where they stand', () => {
-    const told: string[] = []
-    const { links } = parseLab('lab.yaml', FILE, { warn: text => told.push(text) })
+    const reported: string[] = []
+    const { links } = parseLab('lab.yaml', FILE, { warn: text => reported.push(text) })
     expect(links[0]!.impair).toMatchObject({ loss: 0.3, delay: 10 })
-    expect(told).toEqual([
+    expect(reported).toEqual([
       'lab.yaml:3:37: defaults.link.impair.rate: 2000000 is 2000000bit; write 2000000bit',
       'lab.yaml:5:45: nodes.a.modules[0].impair.out.jitter: 2 is 2ms; write 2ms',
       'lab.yaml:9:21: links[0].impair.loss: 0.3 is 30%; write 30%',

@@ -59,7 +59,7 @@ it('a value that would have no effect is refused', () => {
   expect(() => lab('nodes: { n: }', { a: '1' })).toThrow('f has no variable a')
   const idle = 'variables: { a: 1 }\nnodes: { n: }'
   expect(() => lab(idle, { a: '2' })).toThrow('f does not use its variable a')
-  const said: string[] = []
-  lab(idle, {}, text => said.push(text))
-  expect(said).toEqual(['f:3:17: variables.a: is not used: write $a somewhere'])
+  const output: string[] = []
+  lab(idle, {}, text => output.push(text))
+  expect(output).toEqual(['f:3:17: variables.a: is not used: write $a somewhere'])
 })

@@ -110,14 +110,14 @@ class Replacer {
     if (this.values.get(name) !== usual) this.changed.add(name)
   }
 
-  private replaceIn(text: string, place: Scalar, budget: ExpansionBudget, depth: number): string {
+  private replaceIn(text: string, scalar: Scalar, budget: ExpansionBudget, depth: number): string {
     return text.replace(USE, (whole, bare?: string, braced?: string) => {
       const name = bare ?? braced ?? ''
       this.used.add(name)
       this.settle(name, budget, depth)
       const value = this.values.get(name)
       if (!budget.spend(value?.length ?? 0))
-        throw new Refusal(place, overBudget(`the variable ${name}`, 'shorten it, or use it less often'))
+        throw new Refusal(scalar, overBudget(`the variable ${name}`, 'shorten it, or use it less often'))
       return value ?? (braced === undefined ? whole : `\${${braced}}`)
     })
   }

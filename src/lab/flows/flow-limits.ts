@@ -20,7 +20,7 @@ export interface FlowLimits {
 }
 
 /** Finds the queues between two nodes. Of paths with equal costs, it includes all. */
-function wayFinder(topology: Topology, queues: readonly QueueHistory[]) {
+function pathFinder(topology: Topology, queues: readonly QueueHistory[]) {
   const paths = new Map<string, ShortestPaths>()
   const cost = (from: string, to: string): number => {
     if (!paths.has(from)) paths.set(from, new ShortestPaths(topology, from))
@@ -28,10 +28,10 @@ function wayFinder(topology: Topology, queues: readonly QueueHistory[]) {
   }
   const links = new Map(topology.links.map(link => [link.name, link]))
   return (from: string, to: string): QueueHistory[] => {
-    const isOnWay = (node: string): boolean => cost(from, node) + cost(to, node) === cost(from, to)
+    const isOnPath = (node: string): boolean => cost(from, node) + cost(to, node) === cost(from, to)
     const leadsOn = ({ link, node }: QueueHistory): boolean =>
-      links.get(link)!.ends.some(end => isOnWay(end.node) && cost(from, end.node) > cost(from, node))
-    return queues.filter(queue => isOnWay(queue.node) && leadsOn(queue))
+      links.get(link)!.ends.some(end => isOnPath(end.node) && cost(from, end.node) > cost(from, node))
+    return queues.filter(queue => isOnPath(queue.node) && leadsOn(queue))
   }
 }
 
@@ -46,7 +46,7 @@ export function flowLimits(
 ): FlowLimits {
   const [limits, held] = [new Map<number, FlowLimit>(), [] as HeldFlow[]]
   if (!sent.some(flow => flow?.sampled)) return { limits, held }
-  const wayOf = wayFinder(topology, QueueHistory.allIn(readings))
+  const wayOf = pathFinder(topology, QueueHistory.allIn(readings))
   const flows = []
   for (const { id, sender, receiver } of plannedFlows(plan.schedule)) {
     const [from, to, sampled] = [plan.senders[sender]!, plan.receivers[receiver]!, sent[id]?.sampled]

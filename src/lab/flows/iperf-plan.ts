@@ -133,7 +133,7 @@ export function iperfReport(flow: LabFlow, test: Promise<IperfFigures>): Promise
 }
 
 /** The end of a result's line, behind the throughput. */
-export function iperfRemarks({
+export function iperfNotes({
   lostPercent,
   jitterMs,
   isCapped,

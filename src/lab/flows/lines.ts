@@ -5,7 +5,7 @@ import { decimalBytesText } from '../../stack/base/text/size.ts'
 import { flowTitle } from '../player/flow-names.ts'
 import type { ResultLine } from '../player/player.ts'
 import type { RoundTripFigures } from '../player/round-trips.ts'
-import { type IperfFigures, iperfRemarks } from './iperf-plan.ts'
+import { type IperfFigures, iperfNotes } from './iperf-plan.ts'
 import type { FlowLimit, FlowResult, RunTotal, WorkloadFigures, WorkloadReport } from './reports.ts'
 
 const rateText = (bitsPerSecond: number): string => `${Number((bitsPerSecond / 1e6).toPrecision(3))} Mbit/s`
@@ -34,7 +34,7 @@ const CAUSES: Readonly<Record<FlowLimit['cause'], string>> = {
 }
 
 /** The end of an `iperf` line. The remark on a capped sender says more than its cause would. */
-export const limitRemark = ({ limit, isCapped }: Pick<IperfFigures, 'limit' | 'isCapped'>): string =>
+export const limitNote = ({ limit, isCapped }: Pick<IperfFigures, 'limit' | 'isCapped'>): string =>
   limit === null || isCapped ? '' : `, limited by ${CAUSES[limit.cause]}`
 
 function limitsText({ limits, flows, isCapped }: WorkloadFigures): string[] {
@@ -78,7 +78,7 @@ export function workloadLine(report: WorkloadReport): ResultLine {
     ...limitsText(report),
   ].join(', ')
   const times = [...timesText('completion', completion), ...timesText('delay', delay)]
-  const text = `${title}: ${[head + iperfRemarks(report), ...times].join('; ')}${sizesText(report)}`
+  const text = `${title}: ${[head + iperfNotes(report), ...times].join('; ')}${sizesText(report)}`
   return { text, isProblem: report.unfinished > 0 }
 }
 

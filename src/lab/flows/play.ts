@@ -146,11 +146,11 @@ async function closeEnds(ends: readonly (OpenSink | OpenSource)[]): Promise<void
 export async function playWorkload(
   stage: FlowStage,
   plan: WorkloadPlan,
-  place: WorkloadContext,
+  context: WorkloadContext,
 ): Promise<WorkloadRecords> {
-  const { port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs } = place
+  const { port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs } = context
   const { senders, receivers, schedule, settings, connections } = plan
-  let { beginUs } = place
+  let { beginUs } = context
   const sent: SentFlow[] = []
   const arrivals = new Arrivals(plan, onEnded)
   const lost = new Map<string, string>()
@@ -187,7 +187,7 @@ export async function playWorkload(
   signal.addEventListener('abort', cutShort)
   let cancel = (): void => {}
   const begin = (): void => {
-    place.onBegin(beginUs)
+    context.onBegin(beginUs)
     cancel = stage.at(beginUs + deadlineUs(plan), giveUp)
   }
   if (connections === null) begin()
@@ -199,7 +199,7 @@ export async function playWorkload(
       const sources = senders.map(openSource)
       const done = sources.map((source, i) => source.then(({ done }) => done).catch(lose(senders[i]!)))
       if (connections !== null) {
-        beginUs = await whenConnected(stage, place, sources)
+        beginUs = await whenConnected(stage, context, sources)
         if (isOver) return
         begin()
         for (const source of sources) source.then(({ gate }) => gate!.begin(beginUs)).catch(() => {})

@@ -170,8 +170,19 @@ export class PlayedWorkloads {
     }
     const onSent = plan.settings.transport === 'udp' ? release : () => {}
     const times = { totalFromUs: warmedUpUs(stage.topology), patienceUs: addedDelayUs(stage.topology) }
-    const place = { beginUs: plannedUs, due, port, lenders, capOf, name, onBegin, onEnded, onSent, ...times }
-    const records = await playWorkload(stage, plan, place).finally(() => {
+    const context = {
+      beginUs: plannedUs,
+      due,
+      port,
+      lenders,
+      capOf,
+      name,
+      onBegin,
+      onEnded,
+      onSent,
+      ...times,
+    }
+    const records = await playWorkload(stage, plan, context).finally(() => {
       cancel()
       endReadings()
       onEnded()

@@ -8,7 +8,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { LabJournal, readSummary } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
-import { endProcesses, isAlive, PATIENCE_MS, recordOf, signalAll } from '../state/marks.ts'
+import { endProcesses, isAlive, recordOf, signalAll, TIMEOUT_MS } from '../state/marks.ts'
 import { outsidePrograms } from '../state/outside-programs.ts'
 import { spawnedProblem, startedBy, startSpawned } from '../state/spawned-programs.ts'
 import { isInOneProcess, type Topology } from '../topology/topology.ts'
@@ -74,7 +74,7 @@ const programsOf = (directory: LabDirectory): NonNullable<InprocOptions['program
   setPaused: (node, isPaused) =>
     signalAll(outsidePrograms(directory, node), isPaused ? 'SIGSTOP' : 'SIGCONT'),
   async end(node, isOrderly) {
-    await endProcesses(outsidePrograms(directory, node, true), isOrderly ? PATIENCE_MS : 0)
+    await endProcesses(outsidePrograms(directory, node, true), isOrderly ? TIMEOUT_MS : 0)
   },
   isMissing: node => spawnedProblem(directory, node) !== null,
   startAfter: events => startSpawned(directory, startedBy(events)),

@@ -77,12 +77,12 @@ describe('lab/inproc-lab: one process', () => {
   })
 
   it('pair.yaml: every node reaches every other, both families, and no memory is lost', async () => {
-    const said: string[] = []
+    const output: string[] = []
     const lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }), {
-      say: text => said.push(text),
+      say: text => output.push(text),
     })
     try {
-      expect(said.join('\n')).toContain('host is a kernel host')
+      expect(output.join('\n')).toContain('host is a kernel host')
       for (const from of lab.topology.nodes)
         for (const to of lab.topology.nodes)
           for (const address of to.addresses)

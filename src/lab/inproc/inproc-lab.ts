@@ -41,7 +41,7 @@ import { LabWatch } from './lab-watch.ts'
 import { logEvents } from './log-events.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 import { setLinkPaused } from './paused-links.ts'
-import { withPlace } from './start-error.ts'
+import { withLocation } from './start-error.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
 
@@ -150,11 +150,11 @@ export class InprocLab {
   static async open(features: Features, topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
     refuseIgnored(topology, false)
     const lab = new this(features, topology, options)
-    const say = options.say ?? (() => {})
+    const report = options.say ?? (() => {})
     lab.certifier = await labCertifier(features)?.inProcess(features, topology, lab.place.virtualMs)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
-        if (node.kind === 'linux') say(`${node.name} is a kernel host: ${HOST_REPLACED}`)
+        if (node.kind === 'linux') report(`${node.name} is a kernel host: ${HOST_REPLACED}`)
         await lab.run(node, true)
         // The page of a large lab loads and moves while its nodes start.
         lab.watch.report()
@@ -164,7 +164,9 @@ export class InprocLab {
       // In a simulation, catching up is a part of the run.
       if (lab.place.virtualMs === undefined)
         await Promise.all([...lab.running.values()].map(({ node }) => node.serving()))
-      say(`${counted(topology.nodes.length, 'node')} and ${counted(lab.wires.length, 'wire')} in one process`)
+      report(
+        `${counted(topology.nodes.length, 'node')} and ${counted(lab.wires.length, 'wire')} in one process`,
+      )
       return lab
     } catch (error) {
       await lab.close()
@@ -201,11 +203,11 @@ export class InprocLab {
     return join(this.temporary, name)
   }
 
-  private async run(node: LabNode, isFirstLife = false): Promise<void> {
+  private async run(node: LabNode, isFirstIncarnation = false): Promise<void> {
     const sockets = this.options.sockets?.(node.name) ?? null
     // A program's place may not report the creation.
     const isOwnPlace = this.place === this.thisProcess || this.place.verdicts !== undefined
-    const defers = isFirstLife && isOwnPlace && mayDeferWires(this.topology, node)
+    const defers = isFirstIncarnation && isOwnPlace && mayDeferWires(this.topology, node)
     const file = inprocConfigOf(this.features, this.topology, node, this.wires, sockets, defers)
     const home = {
       control: sockets?.control,
@@ -262,7 +264,7 @@ export class InprocLab {
       return await this.place.start(config, onCreated, onLife)
     } catch (error) {
       this.watch.ended(config.name)
-      throw withPlace(error, config.name, this.wires)
+      throw withLocation(error, config.name, this.wires)
     }
   }
 

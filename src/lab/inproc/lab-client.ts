@@ -12,7 +12,7 @@ export const WHOLE_LAB = '(lab)'
 /** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
 const ANSWER_MS = 60_000
 
-interface LabPatience {
+interface LabTimeouts {
   readonly event?: string
   readonly answerMs?: number
   /** Ends the wait for a lab that is silent. */
@@ -27,7 +27,7 @@ interface LabPatience {
 export async function askLab(
   directory: LabDirectory,
   what?: string,
-  { answerMs, signal }: LabPatience = {},
+  { answerMs, signal }: LabTimeouts = {},
 ): Promise<WireStatus & { readonly state: FaultState }> {
   signal?.throwIfAborted()
   const client = labClient(directory, answerMs)

@@ -42,18 +42,18 @@ export const REPORT_MS = 50
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 /** One line of `GET /watch`. */
-export interface LabNews {
+export interface LabNotice {
   readonly entries: readonly TimelineEntry[]
   readonly pace: number | null
 }
 
 /** Sends the lab's entries until the reader goes. */
-function sendNews(lab: LiveLab, response: ServerResponse, hasPackets: boolean): void {
+function sendNotice(lab: LiveLab, response: ServerResponse, hasPackets: boolean): void {
   let pace: number | null | undefined
-  const send = (entries: LabNews['entries']): void => {
+  const send = (entries: LabNotice['entries']): void => {
     pace = lab.pace ?? null
     if (response.writableLength > WAITING_BYTES_MAX) response.destroy()
-    else response.write(`${JSON.stringify({ entries, pace } satisfies LabNews)}\n`)
+    else response.write(`${JSON.stringify({ entries, pace } satisfies LabNotice)}\n`)
   }
   response.writeHead(200, { 'content-type': 'application/x-ndjson' })
   const stop = lab.watch.follow(send, hasPackets)
@@ -84,7 +84,7 @@ async function obey(lab: LiveLab, request: IncomingMessage): Promise<void> {
 export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promise<Server> {
   const server = createServer(async (request, response) => {
     try {
-      if (request.url === '/watch') return sendNews(lab, response, request.method !== 'POST')
+      if (request.url === '/watch') return sendNotice(lab, response, request.method !== 'POST')
       if (request.url === '/verdict') return sendJson(response, 200, lab.verdict?.())
       await obey(lab, request)
       sendJson(response, 200, { ...lab.linkStatus(), state: lab.faultState() })

@@ -29,8 +29,8 @@ export async function forwardPorts(
     forwardConnections(server, target, to, lookup < 0 ? undefined : lookup, entrance)
     return started => server.listening && listPublished(started, server.address() as AddressInfo)
   })
-  const started = (life: Node): void => {
-    for (const call of onStart) call(life)
+  const started = (incarnation: Node): void => {
+    for (const call of onStart) call(incarnation)
   }
   if (lab.isRunning(name)) started(lab.node(name))
   return { started, close }

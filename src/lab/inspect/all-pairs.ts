@@ -9,7 +9,7 @@ import { controlAnswers } from '../netns/health.ts'
 import type { NamespaceSite } from '../netns/namespaces.ts'
 import { readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import { isHere } from '../topology/placement.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
@@ -119,7 +119,7 @@ async function stoppedNodes(
   const runs = ({ name, kind }: LabNode): boolean | Promise<boolean> => {
     if (site === null) return controlAnswers(directory.socket(name))
     if (kind === 'linux') return !stopped.has(name) && !paused.has(name)
-    return lifeState(summary, name) === 'running'
+    return incarnationState(summary, name) === 'running'
   }
   const running = await Promise.all(nodes.map(runs))
   return new Set(nodes.filter((_, i) => !running[i]).map(({ name }) => name))
@@ -153,8 +153,8 @@ async function askPatiently(
   })
   const more = await Promise.all(later)
   return targets.map((target, i) => {
-    const place = missing.indexOf(target)
-    const times = [first[i] ?? null, ...(place < 0 ? [] : more.map(answers => answers[place] ?? null))]
+    const position = missing.indexOf(target)
+    const times = [first[i] ?? null, ...(position < 0 ? [] : more.map(answers => answers[position] ?? null))]
     const milliseconds = times.find(time => time !== null) ?? null
     const lost = times.filter(time => time === null).length
     return { ...target, isReached: milliseconds !== null, milliseconds, lost, stopped: null }

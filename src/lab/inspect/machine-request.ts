@@ -41,11 +41,11 @@ export async function askMachine<Request extends MachineRequest>(
   signal?: AbortSignal,
   stdout?: ByteSink,
 ): Promise<MachineResults[Request['kind']]> {
-  const pieces: Buffer[] = []
+  const chunks: Buffer[] = []
   const stdin = Readable.from([Buffer.from(JSON.stringify(request))])
-  const streams = { stdin, stdout, stderr: collector(pieces), signal }
+  const streams = { stdin, stdout, stderr: collector(chunks), signal }
   const exitCode = await runOnMachine(directory, machine, ['lab-machine', directory.lab], streams)
-  const text = Buffer.concat(pieces).toString().trimEnd()
+  const text = Buffer.concat(chunks).toString().trimEnd()
   if (exitCode !== 0) {
     signal?.throwIfAborted()
     throw new StackError('ERR_HOST', `putnext ended with exit code ${exitCode} on a machine: ${text}`)

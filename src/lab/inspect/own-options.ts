@@ -39,9 +39,9 @@ export async function checkOwnOptions(
   const unknown = await unknownNames(features, topology)
   if (complaints.length === 0 && !unknown.some(Boolean) && !namesOwnQueue(topology)) return
   const { input, refuse } = readInput(features, source, topology.variables)
-  const places = (input.events ?? []).flatMap((event, i) =>
+  const paths = (input.events ?? []).flatMap((event, i) =>
     Object.keys(event).map(when => ['events', i, when]),
   )
-  for (const [i, path] of places.entries()) if (unknown[i]) complaints.push({ path, message: unknown[i] })
+  for (const [i, path] of paths.entries()) if (unknown[i]) complaints.push({ path, message: unknown[i] })
   refuse([...complaints, ...queueComplaints(input, await queuesOfLab(features, topology))])
 }

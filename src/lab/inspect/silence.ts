@@ -5,7 +5,7 @@ import { cableState } from '../netns/cable.ts'
 import { controlAnswers } from '../netns/health.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { stuckRemedy } from '../netns/shared/orders.ts'
-import type { SharedLifeRecord } from '../state/journal.ts'
+import type { SharedIncarnationRecord } from '../state/journal.ts'
 import { loggedCrash, loggedStall } from '../state/logged-failures.ts'
 import { isAlive, isPaused } from '../state/marks.ts'
 import { FABRIC } from '../topology/topology.ts'
@@ -25,7 +25,7 @@ export function nodeSilence(lab: RunningLab, node: string): string {
 /** Says which error has ended a node in a shared process, or what has happened to that process. @returns null if neither */
 export function sharedProblem(
   lab: RunningLab,
-  { node, process, state }: SharedLifeRecord,
+  { node, process, state }: SharedIncarnationRecord,
   end: ProcessEnd | null,
 ): string | null {
   if (state === 'ended') {

@@ -22,8 +22,8 @@ export interface KeeperContext {
   readonly signal: AbortSignal
   /** Claims the other end of a stream from `KeeperClient.openStream`. The call has to end or destroy it. */
   stream(id: number): Duplex
-  /** Sends a JSON value to the caller's `onNews`. */
-  notify(news: unknown): void
+  /** Sends a JSON value to the caller's `onNotice`. */
+  notify(update: unknown): void
 }
 
 export async function fault({ lab, caller }: KeeperContext, words: string): Promise<void> {
@@ -72,7 +72,7 @@ interface CaptureCall {
 }
 
 /** `started` comes once packets are recorded. */
-export type CaptureNews = 'started' | { readonly warning: string }
+export type CaptureNotice = 'started' | { readonly warning: string }
 
 /** A kernel's interfaces can be tapped only in the lab's user namespace. */
 export async function capture(
@@ -84,8 +84,8 @@ export async function capture(
   try {
     namedNode(lab, node)
     const record = (await nodeRecorder(lab, node, options, caller)) as PacketRecorder
-    const warn = (warning: string): void => notify({ warning } satisfies CaptureNews)
-    return await record(sink, signal, () => notify('started' satisfies CaptureNews), warn)
+    const warn = (warning: string): void => notify({ warning } satisfies CaptureNotice)
+    return await record(sink, signal, () => notify('started' satisfies CaptureNotice), warn)
   } finally {
     sink.end()
   }

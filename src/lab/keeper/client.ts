@@ -17,7 +17,7 @@ import { isAlive } from '../state/marks.ts'
 import type { HoldRequest } from './hold.ts'
 import { KeeperProcess } from './keeper-process.ts'
 import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
-import type { HoldNews } from './server.ts'
+import type { HoldNotice } from './server.ts'
 import { removeVersionFiles } from './version-files.ts'
 
 type Calls = typeof import('./calls.ts')
@@ -34,7 +34,7 @@ export interface KeeperCallOptions {
   /** Aborts the call in the keeper, but still waits for its outcome. */
   readonly stop?: AbortSignal | undefined
   /** Receives the values of the call's `notify`. */
-  readonly onNews?: (news: never) => void
+  readonly onNotice?: (update: never) => void
   /** True if this process may exit during the call. {@link KeeperClient.waitFor} prevents that for a while. */
   readonly isBackground?: boolean
 }
@@ -83,12 +83,12 @@ export class KeeperClient {
     void ended.then(() => socket.end())
     const { promise: isUp, resolve: onUp } = Promise.withResolvers<void>()
     this.isUp = isUp
-    const onNews = (news: HoldNews): void => {
-      if ('warning' in news) return void this.warnings.push(news.warning)
-      this.id = news.id
+    const onNotice = (update: HoldNotice): void => {
+      if ('warning' in update) return void this.warnings.push(update.warning)
+      this.id = update.id
       onUp()
     }
-    const held = this.exchange('hold', request, { stop: this.ending.signal, onNews }) as Promise<Verdict>
+    const held = this.exchange('hold', request, { stop: this.ending.signal, onNotice }) as Promise<Verdict>
     this.gone = held.finally(async () => {
       this.isOver = true
       socket.end()
@@ -170,7 +170,7 @@ export class KeeperClient {
     if (options.stop?.aborted) abort()
     try {
       for await (const reply of messagesOf<KeeperReply>(stream)) {
-        if ('news' in reply) options.onNews?.(reply.news as never)
+        if ('news' in reply) options.onNotice?.(reply.news as never)
         else if (reply.error === undefined) return reply.result
         else throw name !== 'hold' && this.isClosed ? this.hasEnded() : errorOf(reply)
       }

@@ -13,7 +13,7 @@ import { checkWritable, writeError } from '../../stack/host/file/write-error.ts'
 import { linkOfPacket } from '../../stack/module/capture/link-comment.ts'
 import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
-import type { CaptureNews } from './calls.ts'
+import type { CaptureNotice } from './calls.ts'
 import type { KeeperClient } from './client.ts'
 import { type PacketTexts, packetTexts } from './packet-text.ts'
 
@@ -116,12 +116,12 @@ export async function startCapture(
     }
   }
   const { promise: started, resolve: onStart } = Promise.withResolvers<void>()
-  const onNews = (news: CaptureNews): void =>
-    news === 'started' ? onStart() : process.emitWarning(news.warning, 'PutnextWarning')
+  const onNotice = (update: CaptureNotice): void =>
+    update === 'started' ? onStart() : process.emitWarning(update.warning, 'PutnextWarning')
   const call = keeper.call(
     'capture',
     { node, options, id },
-    { stop: ending.signal, onNews, isBackground: true },
+    { stop: ending.signal, onNotice, isBackground: true },
   )
   const ended = Promise.allSettled([call, read()])
   await keeper.waitFor(Promise.race([started, call])).catch(error => {

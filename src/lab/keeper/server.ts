@@ -17,9 +17,13 @@ import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.t
 const WIND_UP_MS = 5_000
 
 /** News of the call `hold`, which lasts as long as the lab. */
-export type HoldNews = { readonly warning: string } | { readonly id: string | null }
+export type HoldNotice = { readonly warning: string } | { readonly id: string | null }
 
-type Answering = (argument: unknown, signal: AbortSignal, notify: (news: unknown) => void) => Promise<unknown>
+type Answering = (
+  argument: unknown,
+  signal: AbortSignal,
+  notify: (update: unknown) => void,
+) => Promise<unknown>
 
 export class KeeperServer {
   private readonly features: Features
@@ -66,7 +70,7 @@ export class KeeperServer {
   private async hold(
     request: HoldRequest,
     signal: AbortSignal,
-    notify: (news: HoldNews) => void,
+    notify: (update: HoldNotice) => void,
   ): Promise<Verdict> {
     const use = async (lab: LabHandle): Promise<void> => {
       this.lab = lab
@@ -82,7 +86,7 @@ export class KeeperServer {
     name: string,
     argument: unknown,
     signal: AbortSignal,
-    notify: (news: unknown) => void,
+    notify: (update: unknown) => void,
   ): Promise<unknown> {
     const calls = await import('./calls.ts')
     const call = calls[name as keyof typeof calls] as (context: KeeperContext, argument: unknown) => unknown

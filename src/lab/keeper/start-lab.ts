@@ -154,7 +154,8 @@ function checkOptions(options: StartLabOptions): void {
   }
 }
 
-const pathOf = (place: string | URL): string => resolve(place instanceof URL ? fileURLToPath(place) : place)
+const pathOf = (source: string | URL): string =>
+  resolve(source instanceof URL ? fileURLToPath(source) : source)
 
 const sourceOfFile = (path: string): LabSource => ({ name: path, text: readTextFile(path) })
 

@@ -9,7 +9,7 @@ import { loadShim } from '../../stack/host/shim.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
-import { untoldAilments } from '../inspect/ill-health.ts'
+import { unreportedHealthProblems } from '../inspect/health-problems.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { completeLog } from '../netns/node-log.ts'
 import { runInLab } from '../netns/privileges.ts'
@@ -35,7 +35,7 @@ export class LabInNamespaces extends LabHandle {
 
   async verdict(): Promise<Verdict> {
     const status = await (await import('../inspect/status.ts')).labStatus(this.namespaces())
-    return uniteVerdicts([status.verdict!, { deviations: untoldAilments(status, Date.now()) }])
+    return uniteVerdicts([status.verdict!, { deviations: unreportedHealthProblems(status, Date.now()) }])
   }
 
   async enter({ out, signal }: LabCaller, _visit?: LabVisit): Promise<number | null> {

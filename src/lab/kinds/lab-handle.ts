@@ -21,7 +21,7 @@ import type { PlayedLab, PlayedReports } from '../play/play.ts'
 import { type JournalSummary, readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, signalProcess } from '../state/marks.ts'
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import { withEvents } from '../topology/ignored.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 
@@ -204,7 +204,8 @@ export abstract class LabHandle {
   /** @returns the fault that would let a stopped or paused node run; null if it runs */
   async remedyFor({ name, kind }: LabNode): Promise<NodeRemedy | null> {
     const summary = this.summary()
-    if (kind === 'linux' ? summary.stopped.has(name) : lifeState(summary, name) === 'ended') return 'start'
+    if (kind === 'linux' ? summary.stopped.has(name) : incarnationState(summary, name) === 'ended')
+      return 'start'
     return summary.paused.has(name) ? 'continue' : null
   }
 
@@ -218,10 +219,10 @@ export abstract class LabHandle {
     return elsewhere ?? (options => namespaceRecorder(this.requireNamespaces(), node, options))
   }
 
-  /** Removes the lab, complete or not. @param say - called with a description of each wait */
-  async end(caller: LabCaller, say: (text: string) => void): Promise<EndedLab> {
+  /** Removes the lab, complete or not. @param report - called with a description of each wait */
+  async end(caller: LabCaller, report: (text: string) => void): Promise<EndedLab> {
     await this.interruptOwner(caller)
-    const removal = await removeLab(this.features, this.directory, tryShim(), say)
+    const removal = await removeLab(this.features, this.directory, tryShim(), report)
     const text = `${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`
     return { removal, text }
   }

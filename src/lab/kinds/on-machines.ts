@@ -88,9 +88,9 @@ export class LabOnMachines extends LabHandle {
   }
 
   /** `removeLab` ends the launcher, and gives it the time that its engine needs. */
-  override async end(_caller: LabCaller, say: (text: string) => void): Promise<EndedLab> {
+  override async end(_caller: LabCaller, report: (text: string) => void): Promise<EndedLab> {
     const machines = this.topology.machines!.names
-    const removal = await removeLab(this.features, this.directory, tryShim(), say)
+    const removal = await removeLab(this.features, this.directory, tryShim(), report)
     return { removal: { ...removal, machines }, text: counted(machines.length, 'machine') }
   }
 

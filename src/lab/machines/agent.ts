@@ -23,7 +23,7 @@ import type { Topology } from '../topology/topology.ts'
 import { serveRun } from './agent-run.ts'
 import { AgentChannel, joinStreams } from './channel.ts'
 import { type AgentSettings, PARENT_FD, TUNNEL_FD } from './confine.ts'
-import { LogFollower, type LogPieces } from './log-copies.ts'
+import { type LogChunks, LogFollower } from './log-copies.ts'
 import { messagesOf, PROTOCOL_VERSION, send, type TaskReply } from './messages.ts'
 import { pathWithOwnPrograms } from './own-programs.ts'
 import { checkDigests, type FileDigests } from './same-files.ts'
@@ -113,7 +113,7 @@ export class ShareSteps {
     return null
   }
 
-  async logs(_: null): Promise<LogPieces> {
+  async logs(_: null): Promise<LogChunks> {
     this.follower ??= new LogFollower(this.lab!.directory.path)
     return this.follower.next()
   }

@@ -59,15 +59,15 @@ describe('the channel between a launcher and an agent', () => {
       else unread = stream
     })
     const stream = launcher.open('slow')
-    const piece = Buffer.alloc(100_000)
+    const chunk = Buffer.alloc(100_000)
     for (let count = 0; count < 5; count++) {
-      stream.write(piece)
+      stream.write(chunk)
       await settle()
     }
-    expect(unread?.readableLength).toBe(piece.length)
+    expect(unread?.readableLength).toBe(chunk.length)
     expect(await text(launcher.open('echo').end('hello'))).toBe('hello')
     stream.end()
-    expect((await buffer(unread!)).length).toBe(5 * piece.length)
+    expect((await buffer(unread!)).length).toBe(5 * chunk.length)
   })
 
   it('delivers the last bytes of a stream that the other side has closed', async () => {

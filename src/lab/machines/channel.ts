@@ -62,8 +62,8 @@ class ChannelStream extends Duplex {
     this.owesMore = false
   }
 
-  override _writev(pieces: { chunk: Buffer }[], done: () => void): void {
-    const bytes = Buffer.concat(pieces.map(({ chunk }) => chunk))
+  override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
+    const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk))
     if (this.isPeerClosed || bytes.length === 0) {
       done()
       return

@@ -122,9 +122,9 @@ export async function runOnMachine(
   )
 }
 
-export const collector = (pieces: Buffer[]): ByteSink => ({
+export const collector = (chunks: Buffer[]): ByteSink => ({
   write(bytes, done) {
-    pieces.push(bytes)
+    chunks.push(bytes)
     done()
   },
 })

@@ -48,10 +48,10 @@ export class EngineProcess {
     })
   }
 
-  private async readErrors(say: (text: string) => void): Promise<void> {
+  private async readErrors(report: (text: string) => void): Promise<void> {
     for await (const line of linesOf(this.child.stderr)) {
       if (line.trim() === '') continue
-      say(line.trimEnd())
+      report(line.trimEnd())
       if (this.tail.push(line.trimEnd()) > TAIL_LINES) this.tail.shift()
     }
   }

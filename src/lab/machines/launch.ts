@@ -44,7 +44,7 @@ export interface LaunchResult {
  */
 export async function launch(
   plan: LaunchPlan,
-  say: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<LaunchResult> {
   signal.throwIfAborted()
@@ -65,7 +65,7 @@ export async function launch(
   )
   signal.addEventListener('abort', interrupt)
   try {
-    const result = await resultOf<LaunchResult>(output, say)
+    const result = await resultOf<LaunchResult>(output, report)
     if (result === undefined)
       throw new StackError('ERR_HOST', `the lab's launcher has died\n${await crash}`.trim())
     child.unref()

@@ -31,7 +31,7 @@ import type { CommandWords, EngineTools } from './engine.ts'
 import { EngineProcess } from './engine-process.ts'
 import { engineOf } from './engines.ts'
 import type { LaunchPlan, LaunchResult } from './launch.ts'
-import { saveLogPieces } from './log-copies.ts'
+import { saveLogChunks } from './log-copies.ts'
 import { linesOf } from './messages.ts'
 import { agentCommand, RemoteAgent } from './remote-agent.ts'
 import type { RoundTripBetween } from './round-trips.ts'
@@ -68,15 +68,15 @@ export class Launcher {
     features: Features,
     plan: LaunchPlan,
     directory: LabDirectory,
-    life: AbortController,
-    say: (text: string) => void,
+    lifetime: AbortController,
+    report: (text: string) => void,
   ) {
     this.features = features
     this.plan = plan
     this.directory = directory
     this.journal = new LabJournal(directory.journal)
-    this.life = life
-    this.say = say
+    this.life = lifetime
+    this.say = report
   }
 
   async bringUp(id: string): Promise<LaunchResult> {
@@ -122,7 +122,7 @@ export class Launcher {
   /** The lab must go on without a copy, as when the launcher's disk is full. */
   private copyLogs(machine: number): Promise<void> {
     return this.agents[machine]!.step('logs', null)
-      .then(pieces => saveLogPieces(copiedLogs(this.directory), machine, pieces))
+      .then(chunks => saveLogChunks(copiedLogs(this.directory), machine, chunks))
       .catch(() => {})
   }
 
@@ -139,9 +139,9 @@ export class Launcher {
     const greeted: GreetedMachine[] = []
     const logIn = async (): Promise<void> => {
       for (const [at, { name, address, command, env }] of waiting) {
-        const say = (text: string): void => this.say(`${name}: ${text}`)
-        const login = this.start(command(agentCommand({ port, silenceMs })), env, say)
-        const agent = new RemoteAgent(name, login, say, this.agents)
+        const report = (text: string): void => this.say(`${name}: ${text}`)
+        const login = this.start(command(agentCommand({ port, silenceMs })), env, report)
+        const agent = new RemoteAgent(name, login, report, this.agents)
         this.agents.push(agent)
         const greeting = agent.connect(silenceMs, error => this.life.abort(error))
         greeted[at] = { ...(await this.waitFor(`${name} to answer`, greeting)), name, login: address }

@@ -2,7 +2,7 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { LOG_KEPT_BYTES, LOG_PIECE_BYTES, LogFollower, saveLogPieces } from './log-copies.ts'
+import { LOG_CHUNK_BYTES, LOG_KEPT_BYTES, LogFollower, saveLogChunks } from './log-copies.ts'
 
 function machine() {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-logs-'))
@@ -11,7 +11,7 @@ function machine() {
   /** @returns the copy of `a.log` */
   const print = (text: string | Buffer, file = 'a.log'): string => {
     appendFileSync(join(folder, file), text)
-    saveLogPieces(copies, 1, follower.next())
+    saveLogChunks(copies, 1, follower.next())
     return readFileSync(join(copies, 'a.log'), 'utf8')
   }
   return { print, copies }
@@ -29,7 +29,7 @@ it("copies each byte of a log once, and gives the fabric's logs their machine's 
 
 it('keeps the end of a flood, and marks the gaps', () => {
   const { print } = machine()
-  const flood = 'x'.repeat(LOG_PIECE_BYTES)
+  const flood = 'x'.repeat(LOG_CHUNK_BYTES)
   expect(print(`lost${flood}`)).toBe(`\n[putnext: a part of this log was not kept]\n${flood}`)
   for (let bytes = 0; bytes < 2 * LOG_KEPT_BYTES; bytes += flood.length) print(flood)
   const copy = print('last')

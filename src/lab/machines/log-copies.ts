@@ -19,12 +19,12 @@ import { basename, join } from 'node:path'
 import { FABRIC } from '../topology/topology.ts'
 
 /** Most bytes of one log in one copy, so that a node that floods its log does not load the real network. */
-export const LOG_PIECE_BYTES = 16 * 1_024
+export const LOG_CHUNK_BYTES = 16 * 1_024
 /** Bytes at the end of a log that the launcher keeps. Its file grows to twice as many before it is cut. */
 export const LOG_KEPT_BYTES = 256 * 1_024
 
 /** The new bytes of each log in base64, by the file's name. */
-export type LogPieces = Readonly<Record<string, string>>
+export type LogChunks = Readonly<Record<string, string>>
 
 const GAP = Buffer.from('\n[putnext: a part of this log was not kept]\n')
 
@@ -37,26 +37,26 @@ export class LogFollower {
     this.folder = folder
   }
 
-  next(): LogPieces {
-    const pieces: Record<string, string> = {}
+  next(): LogChunks {
+    const chunks: Record<string, string> = {}
     for (const file of readdirSync(this.folder).filter(name => name.endsWith('.log'))) {
       const path = join(this.folder, file)
       const [{ size }, position] = [statSync(path), this.positions.get(file) ?? 0]
       this.positions.set(file, size)
       if (size <= position) continue
-      const bytes = Buffer.alloc(Math.min(size - position, LOG_PIECE_BYTES))
+      const bytes = Buffer.alloc(Math.min(size - position, LOG_CHUNK_BYTES))
       const fd = openSync(path, 'r')
       readSync(fd, bytes, 0, bytes.length, size - bytes.length)
       closeSync(fd)
-      pieces[file] = Buffer.concat(bytes.length < size - position ? [GAP, bytes] : [bytes]).toString('base64')
+      chunks[file] = Buffer.concat(bytes.length < size - position ? [GAP, bytes] : [bytes]).toString('base64')
     }
-    return pieces
+    return chunks
   }
 }
 
 /** The launcher's side. Each machine has logs of the fabric, so these get the machine's number. */
-export function saveLogPieces(folder: string, machine: number, pieces: LogPieces): void {
-  for (const [file, base64] of Object.entries(pieces)) {
+export function saveLogChunks(folder: string, machine: number, chunks: LogChunks): void {
+  for (const [file, base64] of Object.entries(chunks)) {
     const name = file.startsWith(`${FABRIC}.`) ? file.replace(/log$/, `${machine + 1}.log`) : file
     const path = join(folder, basename(name))
     // Without `recursive`, this cannot bring back the folder of a lab that was removed.

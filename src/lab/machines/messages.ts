@@ -20,7 +20,7 @@ export const send = <T>(stream: Writable, message: T): boolean =>
  */
 export async function* linesOf(stream: Readable, onBytes?: () => void): AsyncGenerator<string, void> {
   const splitter = new LineSplitter(MESSAGE_MAX)
-  for await (const text of textOf(stream)) {
+  for await (const text of formatMessage(stream)) {
     onBytes?.()
     yield* splitter.lines(text)
   }
@@ -30,7 +30,7 @@ export async function* messagesOf<T>(stream: Readable): AsyncGenerator<T, void> 
   for await (const line of linesOf(stream)) yield JSON.parse(line) as T
 }
 
-async function* textOf(stream: Readable): AsyncGenerator<string, void> {
+async function* formatMessage(stream: Readable): AsyncGenerator<string, void> {
   try {
     yield* stream.setEncoding('utf8').iterator({ destroyOnReturn: false })
   } catch {
@@ -46,11 +46,11 @@ export interface TaskReply<T> {
 }
 
 /** @returns the task's result, or undefined if the stream ends without one */
-export async function resultOf<T>(stream: Readable, say: (text: string) => void): Promise<T | undefined> {
+export async function resultOf<T>(stream: Readable, report: (text: string) => void): Promise<T | undefined> {
   for await (const reply of messagesOf<TaskReply<T>>(stream)) {
     if (reply.error !== undefined) throw receivedStackError(reply.error)
     if (reply.say === undefined) return reply.result
-    say(reply.say)
+    report(reply.say)
   }
   return undefined
 }

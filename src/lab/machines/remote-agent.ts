@@ -73,13 +73,13 @@ export class RemoteAgent {
   constructor(
     name: string,
     process: EngineProcess,
-    say: (text: string) => void,
+    report: (text: string) => void,
     all: readonly RemoteAgent[],
   ) {
     this.all = all
     this.name = name
     this.process = process
-    this.say = say
+    this.say = report
     this.channel = new AgentChannel(process.child.stdout, process.child.stdin)
   }
 

@@ -37,27 +37,27 @@ function announceEnd({ site, topology }: LabProcessContext, end: LinkEnd, mac = 
 /**
  * Announces a kernel host's addresses. Call it once the switches and stacks at the other ends have set up its links.
  */
-export function announceHost(place: LabProcessContext, { name }: LabNode): void {
-  for (const end of endsOf(place.topology, name)) announceEnd(place, end)
+export function announceHost(context: LabProcessContext, { name }: LabNode): void {
+  for (const end of endsOf(context.topology, name)) announceEnd(context, end)
 }
 
 /** Announces the MAC addresses that hosts' commands have set. A stack that was starting meanwhile has missed them. */
-export function announceOwnMacs(place: LabProcessContext, nodes: readonly LabNode[]): void {
-  const macOf = presentMacs(place)
+export function announceOwnMacs(context: LabProcessContext, nodes: readonly LabNode[]): void {
+  const macOf = presentMacs(context)
   for (const { name } of nodes.filter(({ kind, exec }) => kind === 'linux' && exec.length > 0))
-    for (const end of endsOf(place.topology, name)) {
+    for (const end of endsOf(context.topology, name)) {
       const mac = macOf(end)
-      if (mac !== macOfEnd(end)) announceEnd(place, end, mac)
+      if (mac !== macOfEnd(end)) announceEnd(context, end, mac)
     }
 }
 
 /** Announces the kernels' ends whose `mac` differs from that in the lab's earlier file. */
-export function announceChangedMacs(place: LabProcessContext, before: Topology): void {
-  const { topology } = place
+export function announceChangedMacs(context: LabProcessContext, before: Topology): void {
+  const { topology } = context
   for (const end of topology.links.flatMap(({ ends }) => ends)) {
     const earlier = endsOf(before, end.node).find(one => one.interface === end.interface)
     if (earlier?.mac === end.mac || nodeOf(topology, end.node).kind !== 'linux') continue
-    announceEnd(place, end)
-    reserveNeighbours(place, [end.node])
+    announceEnd(context, end)
+    reserveNeighbours(context, [end.node])
   }
 }

@@ -5,13 +5,13 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
-import { giveWay } from '../base/long-work.ts'
+import { yieldToLoop } from '../base/long-work.ts'
 import { graceMsOf } from '../file/dependencies.ts'
 import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
-import { type Difference, differenceOf, type LabPiece, pieceKey } from '../file/pieces.ts'
+import { type Difference, differenceOf, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
 import type { JournalSummary, LabJournal } from '../state/journal.ts'
-import { endProcesses, PATIENCE_MS, processesInside } from '../state/marks.ts'
-import { lifeOf, lifeState } from '../state/node-life.ts'
+import { endProcesses, processesInside, TIMEOUT_MS } from '../state/marks.ts'
+import { incarnationState, lifeOf } from '../state/node-incarnation.ts'
 import { markProgramsHit } from '../state/outside-programs.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { announceChangedMacs } from './announce.ts'
@@ -19,16 +19,16 @@ import { updatePortFaults } from './apply-event.ts'
 import { updateCable } from './cable.ts'
 import { setFlowHashes } from './flow-hash.ts'
 import { removeContainers } from './hosts/container.ts'
-import { updateHosts } from './hosts/life.ts'
+import { updateHosts } from './hosts/lifecycle.ts'
 import { hasCommands } from './hosts/programs.ts'
 import { forgetCommands } from './hosts/state.ts'
 import { acceptRoutes, deletedHopsNote, installRoutes, setRoutes } from './kernel-routes.ts'
 import { updateStacks } from './lab-routes.ts'
-import { lifeControl } from './life-control.ts'
+import { lifecycleControl } from './lifecycle-control.ts'
 import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { endTrafficOf } from './live-traffic.ts'
-import { makePieces, removePiece } from './make-pieces.ts'
+import { makeKernelObjects, removeKernelObject } from './make-kernel-objects.ts'
 import { multipathNote } from './multipath-routes.ts'
 import { ownNamespaces, removeLink } from './namespaces.ts'
 import { configOf, nodeStart, prepareNode } from './node-process.ts'
@@ -40,7 +40,7 @@ import { startNodes } from './start-nodes.ts'
 import type { UpOptions } from './up.ts'
 import { updateUplink } from './uplink.ts'
 import { saveVerdicts } from './verdicts.ts'
-import { piecesOf } from './wanted-pieces.ts'
+import { kernelObjectsOf } from './wanted-kernel-objects.ts'
 
 export interface ChangePlan {
   /** The journal's state before the change. */
@@ -61,13 +61,17 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const spaceOf = (name: string): string => `namespace ${namespaceName(labName, name)}`
   // Rebuild the namespaces of nodes that never started: a kernel host's commands may have run only partly.
   const halfDone = new Set(nodes.filter(({ name }) => !started.has(name)).map(({ name }) => spaceOf(name)))
-  const difference = differenceOf(summary.pieces, piecesOf(topology), piece => !halfDone.has(pieceKey(piece)))
-  const runs = ({ name }: LabNode): boolean => lifeState(summary, name) !== 'ended'
+  const difference = differenceOf(
+    summary.pieces,
+    kernelObjectsOf(topology),
+    kernelObject => !halfDone.has(kernelObjectKey(kernelObject)),
+  )
+  const runs = ({ name }: LabNode): boolean => incarnationState(summary, name) !== 'ended'
   // A changed link may bring a module that needs a process of its own.
   const mustMove = (node: LabNode): boolean =>
     sharedLives.has(node.name) &&
     runs(node) &&
-    !sharesProcess(lab.features, topology, node, configOf({ ...lab.place, topology }, node))
+    !sharesProcess(lab.features, topology, node, configOf({ ...lab.context, topology }, node))
   const goesOn = (node: LabNode): boolean => {
     if (!difference.stay.has(spaceOf(node.name))) return false
     if (node.kind === 'linux') return true
@@ -114,7 +118,7 @@ export async function changeLab(
     plan.difference.stay.has(`namespace ${namespaceName(lab.name, name)}`)
   await changeImpairments(lab, topology, plan, say)
   lab.directory.writeTopology(topology)
-  await makePieces(lab.site, journal, plan.difference.missing, options)
+  await makeKernelObjects(lab.site, journal, plan.difference.missing, options)
   const after = new RunningLab(lab.features, topology.name, shim, state)
   setFlowHashes(lab.site, topology, say, node => !stays(node))
   const hosts = topology.nodes.filter(({ kind }) => kind === 'linux')
@@ -126,13 +130,13 @@ export async function changeLab(
   await updateCable(after)
   updatePortFaults(after)
   await updateRunning(after, plan, journal, signal)
-  const place = { ...after.place, topology: asImpairedNow(lab.features, topology, after.summary()) }
+  const context = { ...after.context, topology: asImpairedNow(lab.features, topology, after.summary()) }
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
-  const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
-  announceChangedMacs(place, lab.topology)
+  const nodes = context.topology.nodes.filter(({ name }) => isStarting.has(name))
+  announceChangedMacs(context, lab.topology)
   updateHosts(after, isStarting)
-  await startNodes(place, journal, { say, signal, healthTimeoutMs, nodes })
+  await startNodes(context, journal, { say, signal, healthTimeoutMs, nodes })
   for (const { name } of hosts) acceptRoutes(after, name)
   await updateStacks(after, topology.nodes)
   await startRouter(after)
@@ -163,12 +167,16 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
   const { difference, gone, starting, summary } = plan
   const stop = (name: string): Promise<void> | undefined => {
     const as = summary.started.get(name)
-    return lifeControl(lab, name)?.stop(PATIENCE_MS + (as === undefined ? 0 : graceMsOf(lab.features, as)))
+    return lifecycleControl(lab, name)?.stop(
+      TIMEOUT_MS + (as === undefined ? 0 : graceMsOf(lab.features, as)),
+    )
   }
   // A command killed while starting a node may not have recorded its process.
   const unknown = starting.filter(({ name }) => lifeOf(summary, name) === null)
   const emptied = ownNamespaces(lab.site, [
-    ...difference.gone.flatMap(piece => (piece.kind === 'namespace' ? [piece.name] : [])),
+    ...difference.gone.flatMap(kernelObject =>
+      kernelObject.kind === 'namespace' ? [kernelObject.name] : [],
+    ),
     ...unknown.map(({ name }) => namespaceName(lab.name, name)),
   ])
   const ending = [...gone, ...starting.map(({ name }) => name)]
@@ -180,7 +188,7 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
   // Their commands are about to run again.
   for (const { name } of lab.topology.nodes.filter(node => node.kind === 'stack' && hasCommands(node)))
     if (ending.includes(name)) {
-      await endStackPrograms(lab, name, PATIENCE_MS, false)
+      await endStackPrograms(lab, name, TIMEOUT_MS, false)
       forgetCommands(lab.directory, name)
     }
   for (const { name } of lab.topology.nodes)
@@ -199,17 +207,17 @@ async function removeGone(
   const whole = new Set(summary.pieces.keys())
   const halfMade = summary.namespaces
     .filter(name => !whole.has(`namespace ${name}`))
-    .map((name): LabPiece => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
-  for (const piece of [...difference.gone, ...halfMade]) {
-    await giveWay(signal)
-    removePiece(site, piece)
-    if (piece.kind === 'namespace')
-      for (const note of [multipathNote, deletedHopsNote]) note(directory, piece.name).write(undefined)
-    const memory = piece.kind === 'pair' ? summary.memories.get(piece.name) : undefined
+    .map((name): KernelObject => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
+  for (const kernelObject of [...difference.gone, ...halfMade]) {
+    await yieldToLoop(signal)
+    removeKernelObject(site, kernelObject)
+    if (kernelObject.kind === 'namespace')
+      for (const note of [multipathNote, deletedHopsNote]) note(directory, kernelObject.name).write(undefined)
+    const memory = kernelObject.kind === 'pair' ? summary.memories.get(kernelObject.name) : undefined
     if (memory !== undefined) directory.removeMemory(memory)
-    journal.write({ kind: 'removed', piece: pieceKey(piece) })
-    if (piece.kind === 'pair' || piece.kind === 'bridge')
-      for (const what of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${piece.name}`))
+    journal.write({ kind: 'removed', piece: kernelObjectKey(kernelObject) })
+    if (kernelObject.kind === 'pair' || kernelObject.kind === 'bridge')
+      for (const what of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${kernelObject.name}`))
         if ([...summary.faults.keys()].some(key => `${key} `.startsWith(`${what} `)))
           journal.write({ kind: 'fault', what, value: undefined })
   }
@@ -224,7 +232,7 @@ async function changeImpairments(
   lab: RunningLab,
   topology: Topology,
   { difference }: ChangePlan,
-  say: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<void> {
   for (const link of topology.links) {
     const { name, kind } = link
@@ -232,7 +240,7 @@ async function changeImpairments(
     const before = lab.topology.links.find(one => one.name === name)
     if (before === undefined || isDeepStrictEqual(impairSteps(before), impairSteps(link))) continue
     await impairStacks(lab, link)
-    say(`${name} has changed`)
+    report(`${name} has changed`)
   }
 }
 
@@ -244,11 +252,11 @@ async function updateRunning(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const summary = lab.summary()
-  const place = { ...lab.place, topology: asImpairedNow(lab.features, lab.topology, summary) }
+  const context = { ...lab.context, topology: asImpairedNow(lab.features, lab.topology, summary) }
   for (const node of running) {
-    await giveWay(signal)
+    await yieldToLoop(signal)
     // Its new links have new addresses.
-    const config = await prepareNode(place, node)
+    const config = await prepareNode(context, node)
     const client = new ControlClient(lab.directory.socket(node.name))
     const reopen = [...(summary.newInterfaces.get(node.name) ?? [])]
     await client.configure(config, reopen, true)

@@ -1,6 +1,6 @@
 /** A paused stack answers no request. The journal lists its ends whose impairments have changed meanwhile. */
 
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import type { LabLink } from '../topology/topology.ts'
 import type { RunningLab } from './running-lab.ts'
 
@@ -13,7 +13,7 @@ export const deferredAt = (lab: RunningLab, node: string, link: LabLink): object
 /** @param more - further options for the instance of `impair` @returns false unless the lab has paused the node */
 export function deferIfPaused(lab: RunningLab, node: string, link: LabLink, more?: object): boolean {
   const summary = lab.summary()
-  if (!summary.paused.has(node) || lifeState(summary, node) !== 'paused') return false
+  if (!summary.paused.has(node) || incarnationState(summary, node) !== 'paused') return false
   const value = { ...deferredAt(lab, node, link), ...more }
   lab.record(journal => journal.write({ kind: 'fault', what: keyOf(node, link), value }))
   return true

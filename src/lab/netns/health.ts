@@ -37,8 +37,8 @@ export function controlAnswers(socketPath: string): Promise<boolean> {
   })
 }
 
-export function nodeFailure(place: LabProcessContext, node: LabNode, what: string): StackError {
-  const { directory } = place
+export function nodeFailure(context: LabProcessContext, node: LabNode, what: string): StackError {
+  const { directory } = context
   completeLog(directory, readSummary(directory.journal), node.name)
   const tail = logTail(directory, node.name)
   return new StackError(
@@ -52,23 +52,23 @@ export function nodeFailure(place: LabProcessContext, node: LabNode, what: strin
  * @throws StackError `ERR_HOST` with the end of the node's log if it ends or takes too long
  */
 export async function untilHealthy(
-  place: LabProcessContext,
+  context: LabProcessContext,
   node: LabNode,
   started: StartedNode,
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs
-  const socket = place.directory.socket(node.name)
+  const socket = context.directory.socket(node.name)
   for (let polls = 1; !(await controlAnswers(socket)); polls++) {
     signal?.throwIfAborted()
     const isLate = performance.now() > deadline
     const end = isLate || polls % POLLS_AN_END === 0 ? await started.ended() : null
-    if (end !== null) throw nodeFailure(place, node, `has ended (${end})`)
-    if (isLate) throw nodeFailure(place, node, 'does not answer on its control port')
+    if (end !== null) throw nodeFailure(context, node, `has ended (${end})`)
+    if (isLate) throw nodeFailure(context, node, 'does not answer on its control port')
     await delay(POLL_MS)
   }
   const failures = await new ControlClient(socket).failedModules().catch(() => [])
   const failure = failures.find(({ isStopped }) => isStopped)
-  if (failure !== undefined) throw nodeFailure(place, node, `is not reachable: ${failureText(failure)}`)
+  if (failure !== undefined) throw nodeFailure(context, node, `is not reachable: ${failureText(failure)}`)
 }

@@ -5,11 +5,11 @@ import { type LinkEnd, namespaceName, nodeOf, type Topology } from '../topology/
 import { type NamespaceSite, using } from './namespaces.ts'
 
 /** A stack that runs hears of a change. One that starts later must be told. */
-export function presentMacs(place: {
+export function presentMacs(context: {
   readonly site: NamespaceSite
   readonly topology: Topology
 }): (end: LinkEnd) => string | null {
-  const { site, topology } = place
+  const { site, topology } = context
   return end => {
     if (nodeOf(topology, end.node).kind !== 'linux' || !isHere(topology, end.node)) return macOfEnd(end)
     const device = using(site, namespaceName(topology.name, end.node), control => control.find(end.interface))

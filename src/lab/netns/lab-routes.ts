@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { RouteConfig } from '../../node/config/schema.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { hasPlainRoutes, stackRoutes } from '../file/routes/routes.ts'
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { withStackedCuts } from '../topology/stacked-links.ts'
 import { type LabNode, type LabOutage, linksOf } from '../topology/topology.ts'
@@ -27,7 +27,9 @@ export function outageNow(lab: RunningLab): LabOutage {
   const isDead = ({ name, kind }: LabNode): boolean => {
     if (kind === 'linux') return summary.stopped.has(name)
     return (
-      summary.stopped.has(name) || lifeState(summary, name) === 'ended' || !existsSync(directory.socket(name))
+      summary.stopped.has(name) ||
+      incarnationState(summary, name) === 'ended' ||
+      !existsSync(directory.socket(name))
     )
   }
   return {
@@ -77,7 +79,9 @@ export async function updateStacks(
   restore = false,
 ): Promise<void> {
   const summary = lab.summary()
-  const stacks = nodes.filter(({ name, kind }) => kind === 'stack' && lifeState(summary, name) === 'running')
+  const stacks = nodes.filter(
+    ({ name, kind }) => kind === 'stack' && incarnationState(summary, name) === 'running',
+  )
   await Promise.allSettled(stacks.map(node => installStackRoutes(lab, node, restore)))
 }
 

@@ -4,7 +4,7 @@ import { netnsPath } from '../../stack/host/namespace.ts'
 import type { LinkControl, LinkSettings } from '../../stack/host/netlink/links.ts'
 import { openTun } from '../../stack/host/tun.ts'
 import { macBytes, macOfEnd } from '../file/end-mac.ts'
-import type { CableEnd, PieceOf } from '../file/pieces.ts'
+import type { CableEnd, KernelObjectOf } from '../file/kernel-objects.ts'
 import type { LabJournal } from '../state/journal.ts'
 import type { DeviceValues } from '../topology/link-keys.ts'
 import { type NamespaceSite, setIfThere, using } from './namespaces.ts'
@@ -89,34 +89,46 @@ export function addBridge(site: NamespaceSite, control: LinkControl, name: strin
   control.set(name, { alias: site.mark, up: true })
 }
 
-export function makePair(site: NamespaceSite, journal: LabJournal, piece: PieceOf<'pair'>): void {
-  const { name, ends, hasMemory } = piece
+export function makePair(
+  site: NamespaceSite,
+  journal: LabJournal,
+  kernelObject: KernelObjectOf<'pair'>,
+): void {
+  const { name, ends, hasMemory } = kernelObject
   const [first, second] = ends
   if (hasMemory) journal.write({ kind: 'memory', link: name })
   if (first!.devices?.veth !== null) {
     const { namespace, name: device } = firstDevice(first!)
     journal.write({ kind: 'link', namespace, name: device })
-    using(site, namespace, control => addVeth(site, control, device, second!, piece))
+    using(site, namespace, control => addVeth(site, control, device, second!, kernelObject))
   }
-  addTaps(site, journal, ends, piece)
+  addTaps(site, journal, ends, kernelObject)
   for (const end of ends.filter(isOfHost)) finishHostEnd(site, end)
 }
 
-export function makeBridge(site: NamespaceSite, journal: LabJournal, piece: PieceOf<'bridge'>): void {
-  const { name, namespace } = piece
+export function makeBridge(
+  site: NamespaceSite,
+  journal: LabJournal,
+  kernelObject: KernelObjectOf<'bridge'>,
+): void {
+  const { name, namespace } = kernelObject
   journal.write({ kind: 'link', namespace, name })
-  using(site, namespace, control => addBridge(site, control, name, piece))
+  using(site, namespace, control => addBridge(site, control, name, kernelObject))
 }
 
-export function makePort(site: NamespaceSite, journal: LabJournal, piece: PieceOf<'port'>): void {
-  const { name, namespace, bridge, end } = piece
+export function makePort(
+  site: NamespaceSite,
+  journal: LabJournal,
+  kernelObject: KernelObjectOf<'port'>,
+): void {
+  const { name, namespace, bridge, end } = kernelObject
   journal.write({ kind: 'link', namespace, name })
   using(site, namespace, control => {
-    addVeth(site, control, name, end, piece)
+    addVeth(site, control, name, end, kernelObject)
     control.set(name, { alias: site.mark, up: true })
     if (bridge !== null) control.setMaster(name, bridge)
   })
-  addTaps(site, journal, [end], piece)
+  addTaps(site, journal, [end], kernelObject)
   if (isOfHost(end)) finishHostEnd(site, end)
 }
 

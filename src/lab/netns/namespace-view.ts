@@ -58,8 +58,8 @@ const ownRun = (directory: LabDirectory, node: string): EnterAction[] => [
 ]
 
 /** Starts a program on a node: in its container, if it has one, and by default as the node's user. */
-export const spawnProgram: typeof spawnWithView = (place, node, command, options) =>
-  (node.host?.image === undefined ? spawnWithView : spawnInContainer)(place, node, command, {
+export const spawnProgram: typeof spawnWithView = (context, node, command, options) =>
+  (node.host?.image === undefined ? spawnWithView : spawnInContainer)(context, node, command, {
     ...options,
     user: options.user ?? node.host?.user,
   })
@@ -69,19 +69,19 @@ export const spawnProgram: typeof spawnWithView = (place, node, command, options
  * so that the child reports that error.
  */
 export function spawnWithView(
-  place: LabProcessContext,
+  context: LabProcessContext,
   { name, kind, host }: LabNode,
   command: readonly string[],
   { user, ...options }: SpawnOptions & { readonly cwd?: string; readonly user?: string | undefined },
 ): ChildProcess {
-  const { directory } = place
+  const { directory } = context
   const [program = '', ...args] = command
   const cwd = host?.workdir ?? options.cwd
   const account = user === undefined ? null : asUser(user)
   const env = { ...account?.env, ...host?.env, ...options.env }
   const path = env['PATH'] ?? process.env['PATH'] ?? ''
   const found = program.includes('/') ? existsSync(resolve(cwd ?? '', program)) : findProgram([program], path)
-  if (!found) return spawnInside(place, name, program, args, { ...options, cwd, env })
+  if (!found) return spawnInside(context, name, program, args, { ...options, cwd, env })
   const isHost = kind === 'linux'
   const [helper, ...words] = enterWords(
     ['mounts'],
@@ -92,7 +92,7 @@ export function spawnWithView(
     ...(isHost ? ownRun(directory, name) : []),
     ...(account === null ? [] : [account.action]),
   )
-  return spawnInside(place, name, helper, [...words, ...command], {
+  return spawnInside(context, name, helper, [...words, ...command], {
     ...options,
     cwd,
     env: { ...(cwd !== undefined && { PWD: resolve(cwd) }), ...env, ...(isHost && { PUTNEXT_OWN_RUN: '1' }) },

@@ -61,15 +61,15 @@ const fixedAddresses = new WeakMap<Topology, Map<LinkEnd, Uint8Array[]>>()
  * table: after the interface was down, or its MAC address was set.
  */
 export function reserveNeighbours(
-  place: Pick<LabProcessContext, 'site' | 'topology'>,
+  context: Pick<LabProcessContext, 'site' | 'topology'>,
   nodes: Iterable<string>,
 ): void {
-  const { topology } = place
+  const { topology } = context
   const hosts = [...new Set(nodes)].filter(
     name => isHere(topology, name) && nodeOf(topology, name).kind === 'linux',
   )
-  if (topology.ethernet !== true) for (const host of hosts) pinStacks(place, host)
-  reserveInLargeLab(place, hosts)
+  if (topology.ethernet !== true) for (const host of hosts) pinStacks(context, host)
+  reserveInLargeLab(context, hosts)
 }
 
 /** Without `ethernet`, no result depends on ARP: a stack that is paused or dead is silent, as in the other modes. */
@@ -93,19 +93,19 @@ function pinStacks({ site, topology }: Pick<LabProcessContext, 'site' | 'topolog
 }
 
 function reserveInLargeLab(
-  place: Pick<LabProcessContext, 'site' | 'topology'>,
+  context: Pick<LabProcessContext, 'site' | 'topology'>,
   hosts: readonly string[],
 ): void {
-  const lab = asRouted(place.topology)
+  const lab = asRouted(context.topology)
   if (!exceedsShare(lab)) return
   if (!fixedAddresses.has(lab)) fixedAddresses.set(lab, new Map())
   const current = new Map<LinkEnd, Uint8Array[]>()
   const addressesOf = (end: LinkEnd): Uint8Array[] => {
     const known = nodeOf(lab, end.node).exec.length === 0 ? fixedAddresses.get(lab)! : current
-    return known.getOrInsertComputed(end, () => addressesOfEnd(place, end))
+    return known.getOrInsertComputed(end, () => addressesOfEnd(context, end))
   }
   for (const node of hosts) {
-    using(place.site, namespaceName(lab.name, node), control => {
+    using(context.site, namespaceName(lab.name, node), control => {
       for (const { ends } of linksOf(lab, node)) {
         const own = ends.find(end => end.node === node)!
         const device = control.find(own.interface)

@@ -10,9 +10,9 @@ const LINES_MAX = 40
 
 /** Copies the end of the dead process's log to the node's, once. Does nothing for any other node. */
 export function completeLog(directory: LabDirectory, { sharedLives }: JournalSummary, node: string): void {
-  const life = sharedLives.get(node)
-  if (life === undefined || life.state === 'ended' || isAlive(life.process)) return
-  const last = logEnd(directory.log(life.process.name))
+  const incarnation = sharedLives.get(node)
+  if (incarnation === undefined || incarnation.state === 'ended' || isAlive(incarnation.process)) return
+  const last = logEnd(directory.log(incarnation.process.name))
     .split('\n')
     .slice(-LINES_MAX - 1)
     .join('\n')

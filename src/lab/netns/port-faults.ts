@@ -1,7 +1,7 @@
 /** Tells the processes that relay published ports which faults to imitate. */
 import { rmSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { CLEAR_WAY } from '../../node/process/port-faults.ts'
+import { CLEAR_DIRECTION } from '../../node/process/port-faults.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { portFaultsOf } from '../file/port-faults.ts'
@@ -15,7 +15,7 @@ export function writePortFaults({ topology, directory }: RunningLab, faultState:
   for (const { name, ports } of publishing) {
     const faulty = ports!
       .map(({ to }) => [to, portFaultsOf(topology, state, name, to)] as const)
-      .filter(([, faults]) => !isDeepStrictEqual(faults, { in: CLEAR_WAY, out: CLEAR_WAY }))
+      .filter(([, faults]) => !isDeepStrictEqual(faults, { in: CLEAR_DIRECTION, out: CLEAR_DIRECTION }))
     const file = directory.portFiles(name).faults
     if (faulty.length === 0) rmSync(file, { force: true })
     else replaceFile(file, JSON.stringify(Object.fromEntries(faulty)), 0o600)

@@ -52,13 +52,13 @@ function mayNameNamespaces(): boolean {
 
 /**
  * Tries how this process can make namespaces.
- * @param doing - completes "cannot ..."
+ * @param action - completes "cannot ..."
  * @param more - further actions that have to work there
  * @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy
  */
-export function findAccess(doing: string, ...more: readonly EnterAction[]): Access {
+export function findAccess(action: string, ...more: readonly EnterAction[]): Access {
   if (process.platform !== 'linux')
-    throw new StackError('ERR_PERMISSION', `cannot ${doing}: that needs Linux, not ${process.platform}`, {
+    throw new StackError('ERR_PERMISSION', `cannot ${action}: that needs Linux, not ${process.platform}`, {
       hint: linuxHint(),
     })
   requireOwnProc()
@@ -67,7 +67,7 @@ export function findAccess(doing: string, ...more: readonly EnterAction[]): Acce
   const mayHelp = direct === null || (!isInside() && [ERRNO.EPERM, ERRNO.EACCES].includes(direct.errno))
   const failure = mayHelp ? tryActions(['user'], ...AS_A_LAB, ...more) : direct
   if (failure === null) return { way: 'user-namespace' }
-  throw explainNamespaceFailure(doing, failure, 'lab')
+  throw explainNamespaceFailure(action, failure, 'lab')
 }
 
 /** As {@link findAccess}, for one machine of a lab on several. Its tunnels need TAP devices. */
@@ -76,15 +76,16 @@ export const accessForMachine = (): Access => findAccess('run a part of a lab', 
 /** As {@link findAccess}, with the devices that this lab needs. */
 export function accessFor(topology: Topology): Access {
   const { nodes, links, uplink, uplinkVia } = topology
-  const doing = 'start a lab in namespaces'
+  const action = 'start a lab in namespaces'
   try {
     const hasGateway = uplink !== undefined && uplinkVia === 'gateway'
     const hasCable = links.some(link => needsCable(topology, link))
-    if (hasGateway || hasCable || nodes.some(node => node.kind !== 'linux')) return findAccess(doing, ['tun'])
-    const access = findAccess(doing)
+    if (hasGateway || hasCable || nodes.some(node => node.kind !== 'linux'))
+      return findAccess(action, ['tun'])
+    const access = findAccess(action)
     // In a user namespace, the uplink is a gateway by default.
     const isDefault = uplink !== undefined && uplinkVia === undefined
-    return isDefault && access.way === 'user-namespace' ? findAccess(doing, ['tun']) : access
+    return isDefault && access.way === 'user-namespace' ? findAccess(action, ['tun']) : access
   } catch (error) {
     const mayRunInProcess = process.platform !== 'win32'
     if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION' || !mayRunInProcess) throw error

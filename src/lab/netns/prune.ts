@@ -10,7 +10,7 @@ import { type JournalSummary, readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from '../state/lab-directory.ts'
 import { traitsOf } from '../state/lab-kind.ts'
 import { isAlive } from '../state/marks.ts'
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { type Removal, removeLab } from './remove.ts'
 
@@ -34,7 +34,7 @@ export function conditionOf(directory: LabDirectory, summary: JournalSummary): L
   if (summary.holder !== null && !isAlive(summary.holder)) return 'damaged'
   for (const node of nodesHere(topology)) {
     if (node.kind === 'linux' || summary.stopped.has(node.name)) continue
-    if (lifeState(summary, node.name) === 'ended') return 'damaged'
+    if (incarnationState(summary, node.name) === 'ended') return 'damaged'
   }
   const namespaces = directory.namespaces(summary.holder !== null)
   const gone = summary.namespaces.some(name => !existsSync(netnsPath(name, namespaces)))

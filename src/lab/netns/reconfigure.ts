@@ -6,7 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { checkModuleFiles } from '../file/module-files.ts'
 import { LabJournal, readSummary } from '../state/journal.ts'
 import { isAlive, recordOf } from '../state/marks.ts'
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import { refuseOldLab } from '../state/old-lab.ts'
 import { startSpawned } from '../state/spawned-programs.ts'
 import { hasCable } from '../topology/stacked-links.ts'
@@ -20,7 +20,7 @@ import {
   nodeChanges,
   planChange,
 } from './change.ts'
-import { lifeControl } from './life-control.ts'
+import { lifecycleControl } from './lifecycle-control.ts'
 import { removeLab } from './remove.ts'
 import { routerState } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
@@ -48,9 +48,9 @@ export async function reconfigure(
   await refuseOldLab(lab.directory, lab.topology)
   const plan = planChange(lab, topology)
   const reason = wholeReason(lab.topology, topology, plan)
-  const place = { ...lab.place, topology }
+  const context = { ...lab.context, topology }
   if (reason !== null) {
-    checkOpenFiles(place)
+    checkOpenFiles(context)
     await checkModuleFiles(features, topology, topology.nodes)
     say?.(`${reason}: the whole lab starts again, with ${namesOf(lab.topology.nodes)}`)
     await removeLab(features, lab.directory, shim, say)
@@ -60,7 +60,7 @@ export async function reconfigure(
     plan.summary.isWhole && ![cableState(lab), routerState(lab), gatewayState(lab)].includes('dead')
   if (isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
   refusePaused(lab, plan)
-  checkOpenFiles(place, [...plan.summary.sharedProcesses.values()])
+  checkOpenFiles(context, [...plan.summary.sharedProcesses.values()])
   await checkModuleFiles(features, topology, plan.starting)
   const journal = new LabJournal(lab.directory.journal, options.onJournal)
   try {
@@ -124,8 +124,8 @@ function wholeReason(before: Topology, after: Topology, { difference }: ChangePl
 
 /** Refuses the change if a node that keeps running is paused, since it could not be notified of its new neighbours. */
 function refusePaused(lab: RunningLab, { summary, running, gone, starting }: ChangePlan): void {
-  for (const name of [...gone, ...starting.map(({ name }) => name)]) lifeControl(lab, name)?.check()
-  const paused = running.find(({ name }) => lifeState(summary, name) === 'paused')
+  for (const name of [...gone, ...starting.map(({ name }) => name)]) lifecycleControl(lab, name)?.check()
+  const paused = running.find(({ name }) => incarnationState(summary, name) === 'paused')
   if (paused === undefined) return
   throw new StackError('ERR_BUSY', `the node ${paused.name} is paused, and cannot receive the changes`, {
     hint: `resume it with: putnext lab fault continue ${lab.name}/${paused.name}`,

@@ -16,8 +16,8 @@ import {
   isAttendant,
   labMark,
   markedProcesses,
-  PATIENCE_MS,
   processesInside,
+  TIMEOUT_MS,
 } from '../state/marks.ts'
 import { namespaceName } from '../topology/topology.ts'
 import { removeContainers } from './hosts/container.ts'
@@ -70,7 +70,7 @@ function nextToEnd(
 const SHARED_NODE_MS = 100
 
 /** Returns the time between SIGTERM and SIGKILL for each process of a lab, in ms. */
-function patienceIn(
+function timeoutIn(
   features: Features,
   { processes, started, sharedLives }: JournalSummary,
 ): (record: ProcessRecord) => number {
@@ -79,7 +79,7 @@ function patienceIn(
   )
   for (const { process } of sharedLives.values())
     graces.set(process.pid, (graces.get(process.pid) ?? 0) + SHARED_NODE_MS)
-  return ({ pid }) => PATIENCE_MS + (graces.get(pid) ?? 0)
+  return ({ pid }) => TIMEOUT_MS + (graces.get(pid) ?? 0)
 }
 
 /**
@@ -103,18 +103,18 @@ function namespacesThrough(
  * Removes processes, then links and namespaces, then files; nothing that does not bear the lab's mark. May be called
  * again after it was interrupted, and on a lab that is gone.
  * @param shim - not needed for a lab in a user namespace: its namespaces end with their processes
- * @param say - called with a description of each wait
+ * @param report - called with a description of each wait
  * @throws StackError `ERR_PERMISSION` for processes or namespaces that this user may not touch; the files then stay
  */
 export async function removeLab(
   features: Features,
   directory: LabDirectory,
   shim: Shim | null,
-  say?: (text: string) => void,
+  report?: (text: string) => void,
 ): Promise<Removal> {
   const { lab } = directory
   const summary = readSummary(directory.journal)
-  await reportIfSlow(say, `the machines of ${lab} to end`, endLauncher(directory, summary.owner))
+  await reportIfSlow(report, `the machines of ${lab} to end`, endLauncher(directory, summary.owner))
   // From outside the user namespace, a lab's namespaces look like empty files. They disappear with their processes.
   const outside = summary.holder !== null && !isInside()
   const site = outside ? null : siteOf(directory, summary, shim)
@@ -127,10 +127,10 @@ export async function removeLab(
   )
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
   const count = living().filter(record => !isAttendant(record)).length
-  await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], say)
+  await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], report)
   if (summary.sharedLives.size > 0) announceRemoval(directory)
-  const ended = endProcesses(() => nextToEnd(features, living(), summary), patienceIn(features, summary))
-  const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
+  const ended = endProcesses(() => nextToEnd(features, living(), summary), timeoutIn(features, summary))
+  const left = await reportIfSlow(report, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {
     throw new StackError(
       'ERR_PERMISSION',

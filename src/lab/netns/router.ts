@@ -6,7 +6,7 @@
  */
 import { existsSync, watch } from 'node:fs'
 import { isRoutedAround } from '../file/events/outage.ts'
-import { lifeOf, lifeState } from '../state/node-life.ts'
+import { incarnationState, lifeOf } from '../state/node-incarnation.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { installRoutes } from './kernel-routes.ts'
 import { installStackRoutes, outageNow } from './lab-routes.ts'
@@ -64,7 +64,8 @@ export class NamespaceRouter {
     for (const node of topology.nodes) {
       const { name, kind } = node
       if (kind === 'linux') void this.update(node, `${plan}`, () => installRoutes(lab, name))
-      if (kind !== 'stack' || outage.dead.includes(name) || lifeState(summary, name) !== 'running') continue
+      if (kind !== 'stack' || outage.dead.includes(name) || incarnationState(summary, name) !== 'running')
+        continue
       void this.update(node, `${plan} ${lifeOf(summary, name)!.id}`, () =>
         installStackRoutes(lab, node, true),
       )

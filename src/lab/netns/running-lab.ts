@@ -11,7 +11,7 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { type JournalSummary, LabJournal, type ProcessRecord, readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, labMark } from '../state/marks.ts'
-import { lifeOf, stateOfLife } from '../state/node-life.ts'
+import { lifeOf, stateOfIncarnation } from '../state/node-incarnation.ts'
 import { isSpread } from '../topology/placement.ts'
 import {
   findLink,
@@ -60,7 +60,7 @@ export class RunningLab {
     return this.topology.name
   }
 
-  get place(): LabProcessContext {
+  get context(): LabProcessContext {
     const { site, directory, topology } = this
     return { features: this.features, site, directory, topology, memories: this.summary().memories }
   }
@@ -118,9 +118,9 @@ export class RunningLab {
 
   /** The process of a node, or null if the node has ended. With `shareProcesses`, it may run other nodes too. */
   process(node: string): ProcessRecord | null {
-    const life = lifeOf(this.summary(), node)
-    if (life === null || stateOfLife(life) === 'ended') return null
-    return { pid: life.process.pid, startTime: life.process.startTime }
+    const incarnation = lifeOf(this.summary(), node)
+    if (incarnation === null || stateOfIncarnation(incarnation) === 'ended') return null
+    return { pid: incarnation.process.pid, startTime: incarnation.process.startTime }
   }
 
   /** Returns the path of a node's network namespace file. */

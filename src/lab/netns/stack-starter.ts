@@ -9,15 +9,15 @@ import { SharedProcesses } from './shared/processes.ts'
 import { ownProcessReason } from './shared/sharing.ts'
 
 export class StackStarter {
-  private readonly place: LabProcessContext
+  private readonly context: LabProcessContext
   private readonly summary: JournalSummary
   private readonly shared: SharedProcesses
 
   /** @param summary - the journal's state before the first start */
-  constructor(place: LabProcessContext, summary: JournalSummary) {
-    this.place = place
+  constructor(context: LabProcessContext, summary: JournalSummary) {
+    this.context = context
     this.summary = summary
-    this.shared = new SharedProcesses(place, summary)
+    this.shared = new SharedProcesses(context, summary)
   }
 
   /**
@@ -30,14 +30,14 @@ export class StackStarter {
     config: NodeConfigInput,
     published: HostPorts['published'],
   ): StartedNode {
-    const { place } = this
-    completeLog(place.directory, this.summary, node.name)
+    const { context } = this
+    completeLog(context.directory, this.summary, node.name)
     const reason =
-      place.topology.shareProcesses === undefined
+      context.topology.shareProcesses === undefined
         ? undefined
-        : ownProcessReason(place.features, place.topology, node, config)
+        : ownProcessReason(context.features, context.topology, node, config)
     return reason === null
       ? this.shared.start(journal, node)
-      : startNode(place, journal, node, published, reason)
+      : startNode(context, journal, node, published, reason)
   }
 }

@@ -20,7 +20,7 @@ import { nodesHere } from '../topology/placement.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { announceOwnMacs } from './announce.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
-import { startHost } from './hosts/life.ts'
+import { startHost } from './hosts/lifecycle.ts'
 import { hasCommands, runPrograms } from './hosts/programs.ts'
 import { untilServing } from './late-services.ts'
 import { reserveNeighbours } from './neighbours.ts'
@@ -55,93 +55,93 @@ interface Starting {
 }
 
 /** Says how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
-async function settleSharing(place: LabProcessContext, say: StartOptions['say']): Promise<void> {
-  const { directory, topology } = place
+async function settleSharing(context: LabProcessContext, report: StartOptions['say']): Promise<void> {
+  const { directory, topology } = context
   if (topology.shareProcesses === undefined) return
   const summary = readSummary(directory.journal)
   const { sharedLives, ownReasons } = summary
   const { size } = new Set([...sharedLives.values()].map(({ process }) => process))
   const own =
     ownReasons.size === 0 ? '' : `, and ${ownReasons.size} in a process each ("lab status" says why)`
-  say(`${counted(sharedLives.size, 'node')} in ${counted(size, 'shared process')}${own}`)
+  report(`${counted(sharedLives.size, 'node')} in ${counted(size, 'shared process')}${own}`)
   const apart = nodesHere(topology).filter(({ name }) => ownReasons.has(name))
-  adviseOnModules(place, apart, say)
+  adviseOnModules(context, apart, report)
   await endUnused(summary)
 }
 
 /** @param apart - the nodes that have processes of their own */
 function adviseOnModules(
-  place: LabProcessContext,
+  context: LabProcessContext,
   apart: readonly LabNode[],
-  say: StartOptions['say'],
+  report: StartOptions['say'],
 ): void {
-  const { topology } = place
+  const { topology } = context
   const files = apart.flatMap(node => {
-    const config = configOf(place, node)
-    const wouldShare = sharesProcess(place.features, { ...topology, shareModules: true }, node, config)
-    return wouldShare && !sharesProcess(place.features, topology, node, config) ? moduleFilesIn(config) : []
+    const config = configOf(context, node)
+    const wouldShare = sharesProcess(context.features, { ...topology, shareModules: true }, node, config)
+    return wouldShare && !sharesProcess(context.features, topology, node, config) ? moduleFilesIn(config) : []
   })
   if (files.length === 0) return
-  say(
+  report(
     `nodes with your modules can share too, if they may share the top-level variables of these files: begin each file with 'use shared', or set "shareModules: true"`,
   )
-  for (const mistake of [...new Set(files)].map(directiveMistake)) if (mistake !== null) say(mistake)
+  for (const mistake of [...new Set(files)].map(directiveMistake)) if (mistake !== null) report(mistake)
 }
 
 /** @throws StackError from the first node that fails, once all other starts have settled */
 export async function startNodes(
-  place: LabProcessContext,
+  context: LabProcessContext,
   journal: LabJournal,
   options: StartOptions,
 ): Promise<void> {
-  const nodes = options.nodes ?? nodesHere(place.topology)
-  if (nodes.length === 0) return await settleSharing(place, options.say)
-  await startInOrder(place, journal, { ...options, nodes })
-  await settleSharing(place, options.say)
+  const nodes = options.nodes ?? nodesHere(context.topology)
+  if (nodes.length === 0) return await settleSharing(context, options.say)
+  await startInOrder(context, journal, { ...options, nodes })
+  await settleSharing(context, options.say)
   // Commands may have changed MAC addresses, or taken interfaces down and up.
-  announceOwnMacs(place, nodes)
-  if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(place, namesOf(place.topology.nodes))
+  announceOwnMacs(context, nodes)
+  if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(context, namesOf(context.topology.nodes))
   await reportIfSlow(
     options.say,
     'services to be ready',
-    untilServing(place.features, place.directory, nodes),
+    untilServing(context.features, context.directory, nodes),
   )
 }
 
 /** @returns a function that starts a stack in its turn, waits until it is healthy, and says where it runs */
 function stackStarts(
-  place: LabProcessContext,
+  context: LabProcessContext,
   journal: LabJournal,
   { signal, healthTimeoutMs = HEALTH_TIMEOUT_MS }: ChosenStart,
   progress: LabProgress,
 ): (node: LabNode, hasStarted: () => void) => Promise<string> {
-  const starter = new StackStarter(place, readSummary(place.directory.journal))
+  const starter = new StackStarter(context, readSummary(context.directory.journal))
   const ownMax = STARTS_A_PROCESSOR * grantedCpus()
   const ownTurns = new Turns(ownMax)
-  const turns = new Turns(Math.max(ownMax, STARTS_A_SHARED_PROCESS * sharedProcessesMax(place.topology)))
+  const turns = new Turns(Math.max(ownMax, STARTS_A_SHARED_PROCESS * sharedProcessesMax(context.topology)))
 
   const start = async (node: LabNode, config: NodeConfigInput, hasStarted: () => void): Promise<string> => {
     signal?.throwIfAborted()
-    const ports = await openHostPorts(place.directory, node)
+    const ports = await openHostPorts(context.directory, node)
     const started = starter.start(journal, node, config, ports.published)
     ports.close()
     hasStarted()
     progress.begin(node.name, `${node.name} to answer`)
-    await untilHealthy(place, node, started, healthTimeoutMs, signal)
+    await untilHealthy(context, node, started, healthTimeoutMs, signal)
     return `process ${started.record.pid}`
   }
   return (node, hasStarted) =>
     turns.take(async () => {
       signal?.throwIfAborted()
-      const config = await prepareNode(place, node)
-      if (sharesProcess(place.features, place.topology, node, config))
+      const config = await prepareNode(context, node)
+      if (sharesProcess(context.features, context.topology, node, config))
         return `shared ${await start(node, config, hasStarted)}`
       return await ownTurns.take(() => start(node, config, hasStarted))
     })
 }
 
 async function startInOrder(
-  place: LabProcessContext,
+  context: LabProcessContext,
   journal: LabJournal,
   options: ChosenStart,
 ): Promise<void> {
@@ -152,23 +152,23 @@ async function startInOrder(
   setMaxListeners(0, signal)
   const progress = new LabProgress(nodes.length, options.say)
   const starting = new Map<string, Starting>()
-  const startStack = stackStarts(place, journal, { ...options, signal }, progress)
+  const startStack = stackStarts(context, journal, { ...options, signal }, progress)
   const timeoutMs = options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS
 
   const startWithCommands = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     const what = await startStack(node, hasStarted)
     if (!hasCommands(node)) return what
     progress.begin(node.name, `the commands of ${node.name}`)
-    const isAgain = existsSync(place.directory.hostFile(node.name, 'folder'))
-    await runPrograms({ place, node, signal, timeoutMs, isAgain })
+    const isAgain = existsSync(context.directory.hostFile(node.name, 'folder'))
+    await runPrograms({ context, node, signal, timeoutMs, isAgain })
     return what
   }
   const startKernelHost = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     hasStarted()
     if (node.exec.length > 0 || node.host !== undefined)
       progress.begin(node.name, `the commands of ${node.name}`)
-    await startHost({ place, node, signal, timeoutMs })
-    journal.write({ kind: 'started', node: node.name, as: nodeStart(place.features, node) })
+    await startHost({ context, node, signal, timeoutMs })
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(context.features, node) })
     return "the kernel's stack"
   }
   const bring = async (node: LabNode, hasStarted: () => void): Promise<void> => {
@@ -181,11 +181,11 @@ async function startInOrder(
     signal.throwIfAborted()
     // A node's commands are not throttled: they may wait for each other, and use no processor meanwhile.
     const what = await (node.kind === 'linux' ? startKernelHost : startWithCommands)(node, hasStarted)
-    const at = addressesOf(place.topology, node).join(', ')
+    const at = addressesOf(context.topology, node).join(', ')
     progress.ready(node.name, `${node.name} is healthy: ${what}${at === '' ? '' : ` at ${at}`}`)
   }
 
-  for (const node of startingWaves(place.topology.nodes).flat()) {
+  for (const node of startingWaves(context.topology.nodes).flat()) {
     if (!nodes.includes(node)) continue
     const { promise: begun, resolve: hasStarted } = Promise.withResolvers<void>()
     const healthy = bring(node, hasStarted)

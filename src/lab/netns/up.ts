@@ -26,7 +26,7 @@ import type { Topology } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'
 import { setFlowHashes } from './flow-hash.ts'
 import { acceptRoutes, setRoutes } from './kernel-routes.ts'
-import { makePieces } from './make-pieces.ts'
+import { makeKernelObjects } from './make-kernel-objects.ts'
 import { type LabProcessContext, startHolder } from './node-process.ts'
 import { writePortFaults } from './port-faults.ts'
 import { accessFor, checkHolder, isInside } from './privileges.ts'
@@ -38,7 +38,7 @@ import { startSharedEarly } from './shared/processes.ts'
 import { startNodes } from './start-nodes.ts'
 import { startTrimmer } from './trimmer.ts'
 import { makeUplink, withUplink } from './uplink.ts'
-import { piecesOf } from './wanted-pieces.ts'
+import { kernelObjectsOf } from './wanted-kernel-objects.ts'
 import { forThisKernel } from './without-ipv6.ts'
 
 export interface UpOptions {
@@ -120,9 +120,9 @@ export async function bringUp(
   } catch (error) {
     const failure = blameFullState(dirname(directory.path), error)
     // `say` may be the cause of the failure, and must not prevent the rollback too.
-    const say = (text: string): void => callGuarded(() => options.say?.(text))
-    say('rolling back')
-    await removeLab(features, directory, options.shim, say)
+    const report = (text: string): void => callGuarded(() => options.say?.(text))
+    report('rolling back')
+    await removeLab(features, directory, options.shim, report)
     throw failure
   } finally {
     journal.close()
@@ -212,29 +212,32 @@ async function makeLab(
   const { say = SILENT, warn = say } = options
   const mark = labMark(topology.name, id)
   directory.writeTopology(topology)
-  const pieces = piecesOf(topology)
+  const kernelObjects = kernelObjectsOf(topology)
   if (topology.nodes.some(({ kind }) => kind !== 'linux')) directory.makeMemory()
-  if (pieces.some(piece => piece.kind === 'pair' && piece.hasMemory) && !directory.hasMemory)
+  if (
+    kernelObjects.some(kernelObject => kernelObject.kind === 'pair' && kernelObject.hasMemory) &&
+    !directory.hasMemory
+  )
     warn(`cannot make ${directory.memory}, so large frames go through the devices, which is slower`)
   const inUserNamespace = options.inUserNamespace === true
   if (inUserNamespace) startHolder(journal, mark)
   startTrimmer(directory, mark)
   const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
   startSharedEarly({ features, site, directory, topology, memories: new Map() }, journal)
-  await makePieces(site, journal, pieces, options)
+  await makeKernelObjects(site, journal, kernelObjects, options)
   const nodes = nodesHere(topology)
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)
   setFlowHashes(site, topology, warn)
   await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
   say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
   const { memories } = readSummary(directory.journal)
-  const place: LabProcessContext = { features, site, directory, topology, memories }
+  const context: LabProcessContext = { features, site, directory, topology, memories }
   const lab = new RunningLab(features, topology.name, options.shim, options.state, true)
   await makeUplink(lab, warn)
   await updateCable(lab)
   writePortFaults(lab, () => ({ links: topology.links, cuts: [], partition: null, nodes: {} }))
   await options.beforeNodes?.(lab)
-  await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
+  await startNodes(context, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
   for (const { name, kind, exec, host } of nodes)
     if (kind === 'linux' && (exec.length > 0 || host !== undefined)) acceptRoutes(lab, name)
   await startRouter(lab)

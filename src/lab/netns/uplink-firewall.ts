@@ -105,8 +105,8 @@ async function blockedOnTheWayOut(probing: Probing, to: string): Promise<string 
   const udp = sendDatagram(probing, to)
   // Given an address instead of a name, Node would open the socket later.
   const toTarget: LookupFunction = (_name, options, done) => lookup(to, options, done)
-  const place = { host: 'probe', port: PORTS.tcp, lookup: toTarget, autoSelectFamily: false }
-  const tcp = insideNamespace(shim, namespace, () => onKernel(() => connect(place))).on('error', () => {})
+  const endpoint = { host: 'probe', port: PORTS.tcp, lookup: toTarget, autoSelectFamily: false }
+  const tcp = insideNamespace(shim, namespace, () => onKernel(() => connect(endpoint))).on('error', () => {})
   let missing = Object.entries(PORTS)
   try {
     await happens(() => {

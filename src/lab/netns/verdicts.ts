@@ -7,7 +7,12 @@ import { goneVerdict, unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { LOST_PLACE, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary } from '../state/journal.ts'
-import { lifeOf, lifeOfProcess, type NodeLife, stateOfLife } from '../state/node-life.ts'
+import {
+  incarnationOfProcess,
+  lifeOf,
+  type NodeIncarnation,
+  stateOfIncarnation,
+} from '../state/node-incarnation.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { CONTROL_TIMEOUT_MS } from './health.ts'
@@ -28,11 +33,11 @@ interface SavedVerdict {
 
 /** It has a file for each node. The name has the version of the format. */
 const folderOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts-v2')
-const lifeIn = (summary: JournalSummary, node: string): NodeLife | null =>
-  node === FABRIC ? summary.cable && lifeOfProcess(summary.cable) : lifeOf(summary, node)
+const incarnationIn = (summary: JournalSummary, node: string): NodeIncarnation | null =>
+  node === FABRIC ? summary.cable && incarnationOfProcess(summary.cable) : lifeOf(summary, node)
 
-const isFaulted = (summary: JournalSummary, node: string, life: NodeLife): boolean =>
-  summary.stopped.has(node) || stateOfLife(life) === 'paused'
+const isFaulted = (summary: JournalSummary, node: string, incarnation: NodeIncarnation): boolean =>
+  summary.stopped.has(node) || stateOfIncarnation(incarnation) === 'paused'
 
 function readSaved(lab: RunningLab, node: string): SavedVerdict | undefined {
   const file = join(folderOf(lab), node)
@@ -56,13 +61,18 @@ function writeSaved(lab: RunningLab, node: string, process: string, verdict: Ver
 }
 
 /** @returns null if the process has ended, is paused, or does not answer */
-async function ask(lab: RunningLab, node: string, life: NodeLife, ms: number): Promise<Verdict | null> {
-  if (stateOfLife(life) !== 'running') return null
+async function ask(
+  lab: RunningLab,
+  node: string,
+  incarnation: NodeIncarnation,
+  ms: number,
+): Promise<Verdict | null> {
+  if (stateOfIncarnation(incarnation) !== 'running') return null
   return await new ControlClient(lab.directory.socket(node), ms).verdict().catch(() => null)
 }
 
-const missingVerdict = (life: NodeLife, place?: string): Verdict =>
-  (stateOfLife(life) === 'running' ? unreadVerdict : goneVerdict)(Date.now(), place)
+const missingVerdict = (incarnation: NodeIncarnation, place?: string): Verdict =>
+  (stateOfIncarnation(incarnation) === 'running' ? unreadVerdict : goneVerdict)(Date.now(), place)
 
 /** Saves the verdict of a node or of the cable process, which is about to be ended, paused or replaced. */
 export const saveVerdict = (lab: RunningLab, node: string): Promise<void> =>
@@ -77,14 +87,14 @@ export async function saveVerdicts(
   const summary = lab.summary()
   const hosts = new Set(lab.topology.nodes.flatMap(({ name, kind }) => (kind === 'linux' ? name : [])))
   const save = async (node: string): Promise<void> => {
-    const life = lifeIn(summary, node)
-    if (life === null || hosts.has(node)) return
-    const process = life.id
-    const answer = await ask(lab, node, life, ms)
+    const incarnation = incarnationIn(summary, node)
+    if (incarnation === null || hosts.has(node)) return
+    const process = incarnation.id
+    const answer = await ask(lab, node, incarnation, ms)
     const last = answer === null ? readSaved(lab, node) : undefined
     const saved = last?.process === process ? last.verdict : undefined
-    if (saved !== undefined && isFaulted(summary, node, life)) return
-    const unread = verdictAt({ node }, missingVerdict(life, LOST_PLACE))
+    if (saved !== undefined && isFaulted(summary, node, incarnation)) return
+    const unread = verdictAt({ node }, missingVerdict(incarnation, LOST_PLACE))
     const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
     writeSaved(lab, node, process, verdict)
   }
@@ -101,12 +111,12 @@ export async function askVerdict(lab: RunningLab, silent: readonly string[] = []
   const saved = readAllSaved(lab)
   const verdicts = new Map(saved.map(({ process, verdict }) => [process, verdict]))
   const asked = [...stacks, FABRIC].map(async node => {
-    const life = lifeIn(summary, node)
-    if (life === null) return []
-    const answer = silent.includes(node) ? null : await ask(lab, node, life, CONTROL_TIMEOUT_MS)
-    if (answer !== null) verdicts.delete(life.id)
-    else if (isFaulted(summary, node, life) && verdicts.has(life.id)) return []
-    return [verdictAt({ node }, answer ?? missingVerdict(life))]
+    const incarnation = incarnationIn(summary, node)
+    if (incarnation === null) return []
+    const answer = silent.includes(node) ? null : await ask(lab, node, incarnation, CONTROL_TIMEOUT_MS)
+    if (answer !== null) verdicts.delete(incarnation.id)
+    else if (isFaulted(summary, node, incarnation) && verdicts.has(incarnation.id)) return []
+    return [verdictAt({ node }, answer ?? missingVerdict(incarnation))]
   })
   const answers = (await Promise.all(asked)).flat()
   return uniteVerdicts([...saved.map(({ earlier }) => earlier), ...verdicts.values(), ...answers])

@@ -57,9 +57,9 @@ export function withoutIpv6(topology: Topology): Topology {
 }
 
 /** The lab as this kernel runs it. @throws StackError as {@link withoutIpv6} */
-export function forThisKernel(topology: Topology, say?: (text: string) => void): Topology {
+export function forThisKernel(topology: Topology, report?: (text: string) => void): Topology {
   refuseIgnored(topology)
   if (kernelHasIpv6()) return topology
-  say?.('this kernel has no IPv6: the lab has IPv4 only')
+  report?.('this kernel has no IPv6: the lab has IPv4 only')
   return withoutIpv6(topology)
 }

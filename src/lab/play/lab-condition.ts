@@ -3,7 +3,7 @@
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { placeKey } from '../../stack/base/verdict-sum.ts'
 import type { FileDifference } from '../file/events/differences.ts'
-import { ailmentDeviation, ailmentsOf, isTold } from '../inspect/ill-health.ts'
+import { healthDeviation, healthProblemsOf, isTold } from '../inspect/health-problems.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { findLink, type LabAction, type LabEvent, type Topology } from '../topology/topology.ts'
 
@@ -63,17 +63,17 @@ export function conditionDeviations(
       text: `${when}: ${text}`,
       remedy: `undo it with "putnext lab fault reset --lab ${topology.name}", or make it an event of the file`,
     })
-  const addAilments = (status: LabStatus, when: string): void => {
-    for (const one of ailmentsOf(status)) {
+  const addHealthProblems = (status: LabStatus, when: string): void => {
+    for (const one of healthProblemsOf(status)) {
       if (one.cause === 'fault' || isTold(one, verdict)) continue
       const isExpected = one.cause === 'code' && topology.expect?.includes('code')
-      add({ ...ailmentDeviation(one, when, lastMs), ...(isExpected && { kind: 'code' }) })
+      add({ ...healthDeviation(one, when, lastMs), ...(isExpected && { kind: 'code' }) })
     }
   }
   if (before !== null) {
     for (const fault of faultsOf(before))
       if (!isAskedFor(fault, topology, ownFaults)) addFault(fault, 'in force from before the measurement')
-    addAilments(before, 'before the measurement')
+    addHealthProblems(before, 'before the measurement')
   }
   if (after !== null) {
     const known = found.size
@@ -86,7 +86,7 @@ export function conditionDeviations(
         text: 'by faults that no event asked for, during the measurement',
         remedy: 'make each fault an event, or leave the lab alone while it measures',
       })
-    addAilments(after, 'after the measurement')
+    addHealthProblems(after, 'after the measurement')
   }
   return [...found.values()]
 }

@@ -91,7 +91,7 @@ export async function playEvents(
   features: Features,
   topology: Topology,
   lab: PlayedLab,
-  say: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<PlayedReports> {
   const due = playableEvents(features, topology)
@@ -129,13 +129,13 @@ export async function playEvents(
     signal,
   })
   const play = async (event: LabEvent): Promise<void> => {
-    say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
+    report(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
       await workloads.play(event, () => apply(event))
       due.push(...endingEvents(features, event, topology))
     } catch (error) {
       if (error instanceof StackError) {
-        say(error.message)
+        report(error.message)
         skip(event, error.message)
       } else if (!signal.aborted) throw error
     }

@@ -46,7 +46,7 @@ export interface FlowPlayContext {
 }
 
 export class PlayedFlows {
-  private readonly place: FlowPlayContext
+  private readonly context: FlowPlayContext
   private readonly nodes: RealTimeNodes
   private readonly played: PlayedWorkloads
   private readonly iperf3: PlayedIperf
@@ -55,14 +55,14 @@ export class PlayedFlows {
   /** For each port that the file fixes on a node: the planned end of its last workload, in ms. */
   private readonly portsFreeMs = new Map<string, number>()
 
-  constructor(place: FlowPlayContext, flowNames: FlowNames, links: AskedLinks) {
-    const { topology, running, clock, note, signal } = place
-    this.place = place
-    this.nodes = new RealTimeNodes(topology, running, note, place.noteStall)
+  constructor(context: FlowPlayContext, flowNames: FlowNames, links: AskedLinks) {
+    const { topology, running, clock, note, signal } = context
+    this.context = context
+    this.nodes = new RealTimeNodes(topology, running, note, context.noteStall)
     this.iperf3 = new PlayedIperf(topology, running, this.over.signal)
     setMaxListeners(0, this.over.signal)
     this.played = new PlayedWorkloads({
-      features: place.features,
+      features: context.features,
       ...{ topology, flowNames, signal: this.over.signal },
       period: links.period,
       readLinks: () => links.peek(),
@@ -86,7 +86,7 @@ export class PlayedFlows {
 
   /** Fails the workloads that still run, and closes their ends. Idempotent. */
   readonly close = (): void => {
-    this.place.signal.removeEventListener('abort', this.close)
+    this.context.signal.removeEventListener('abort', this.close)
     this.over.abort(new Error(INTERRUPTED))
     this.nodes.close(INTERRUPTED)
   }
@@ -117,12 +117,12 @@ export class PlayedFlows {
 
   /** The beginning of workloads that are opened now, in µs on the lab's clock. */
   beginUs(events: readonly LabEvent[]): number {
-    const soonestUs = this.place.clock.nowUs() + 1_000 * this.openingMs(events)
+    const soonestUs = this.context.clock.nowUs() + 1_000 * this.openingMs(events)
     return Math.round(Math.max(events[0]!.atMs * 1_000, soonestUs))
   }
 
   open(event: LabEvent, beginUs: number): void {
-    const { topology, clock } = this.place
+    const { topology, clock } = this.context
     const { forUs } = this.planOf(event).schedule
     for (const port of this.portsOf(event)) this.portsFreeMs.set(port, event.atMs + (forUs ?? 0) / 1_000)
     this.report(`${eventText(event)} (its beginning)`, lateBeginning(beginUs - event.atMs * 1_000, forUs))
@@ -150,7 +150,7 @@ export class PlayedFlows {
   }
 
   private judgeBuffers(event: LabEvent, figures: IperfFigures): void {
-    const { topology, note } = this.place
+    const { topology, note } = this.context
     const [[from = '', to = ''], plan] = [event.targets, this.planOf(event)]
     const buffers = {
       send: this.iperf3.bufferMax(from, 'send'),
@@ -166,11 +166,11 @@ export class PlayedFlows {
   }
 
   private planOf(event: LabEvent): WorkloadPlan {
-    return this.plans.getOrInsertComputed(event, () => planOf(event, this.place.topology))
+    return this.plans.getOrInsertComputed(event, () => planOf(event, this.context.topology))
   }
 
   private endsOf(event: LabEvent): (readonly [name: string, role: 'source' | 'sink'])[] {
-    if (usesIperf3(event, this.place.topology)) return []
+    if (usesIperf3(event, this.context.topology)) return []
     const { senders, receivers } = this.planOf(event)
     return [
       ...senders.map(name => [name, 'source'] as const),
@@ -185,12 +185,12 @@ export class PlayedFlows {
 
   private portsOf(event: LabEvent): string[] {
     const { port, receivers } = this.planOf(event)
-    const fixed = event.action === 'iperf' ? declaredPort(event, this.place.topology) : port
+    const fixed = event.action === 'iperf' ? declaredPort(event, this.context.topology) : port
     return fixed === null ? [] : receivers.map(name => `${name} ${fixed}`)
   }
 
   private judge(event: LabEvent, records: WorkloadRecords): void {
-    const { topology } = this.place
+    const { topology } = this.context
     const { senders, schedule, settings } = this.planOf(event)
     // A sender that the file pauses is late on purpose.
     if (pausedNodes(topology).some(node => senders.includes(node))) return
@@ -199,6 +199,6 @@ export class PlayedFlows {
   }
 
   private report(place: string, lateness: ReturnType<typeof lateFlows>): void {
-    if (lateness !== null) this.place.note({ ...lateness, place })
+    if (lateness !== null) this.context.note({ ...lateness, place })
   }
 }

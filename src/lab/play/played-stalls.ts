@@ -10,7 +10,7 @@ import { isWorkload } from '../file/events/workload-plan.ts'
 import { cableState } from '../netns/cable.ts'
 import { CONTROL_TIMEOUT_MS } from '../netns/health.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
-import { lifeState } from '../state/node-life.ts'
+import { incarnationState } from '../state/node-incarnation.ts'
 import { FABRIC, type LabEvent } from '../topology/topology.ts'
 
 /** Interval at which the requests are repeated, and the time for which one holds if this process dies; in ms. */
@@ -99,7 +99,7 @@ export class PlayedStalls {
     const stacks = running.topology.nodes.flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
     const asked = [...stacks, FABRIC]
       .filter(name => only?.includes(name) ?? true)
-      .filter(name => (name === FABRIC ? cableState(running) : lifeState(summary, name)) === 'running')
+      .filter(name => (name === FABRIC ? cableState(running) : incarnationState(summary, name)) === 'running')
       .map(name => new ControlClient(running.directory.socket(name), CONTROL_TIMEOUT_MS))
     await Promise.allSettled(
       asked.map(client => client.json('GET', `/stalls?since=${this.sinceMs}&for=${forMs}`)),

@@ -39,7 +39,7 @@ const PENDING_MAX = 256
 /** Most pings of one event for which a stack's control port is kept waiting. */
 const OVERLAP = 4
 /** Time between two looks for late answers at the end, in ms. */
-const LOOK_MS = 100
+const POLL_MS = 100
 
 export class Workloads {
   private readonly links: AskedLinks
@@ -63,13 +63,13 @@ export class Workloads {
   private readonly waiting: Promise<void>[] = []
   private readonly ended = new AbortController()
 
-  constructor(place: FlowPlayContext) {
+  constructor(context: FlowPlayContext) {
     setMaxListeners(0, this.ended.signal)
-    this.topology = place.topology
-    this.running = place.running
-    this.clock = place.clock
-    this.links = new AskedLinks(place.topology, () => place.clock.nowUs(), place.note)
-    this.flows = new PlayedFlows(place, this.names, this.links)
+    this.topology = context.topology
+    this.running = context.running
+    this.clock = context.clock
+    this.links = new AskedLinks(context.topology, () => context.clock.nowUs(), context.note)
+    this.flows = new PlayedFlows(context, this.names, this.links)
   }
 
   get isPinging(): boolean {
@@ -208,7 +208,7 @@ export class Workloads {
         // A stack that does not run has no answers.
         if (client !== null) await askStack(0, null).catch(() => {})
         if (this.clock.nowMs() >= tally.waitsUntilMs) return
-        await delay(LOOK_MS)
+        await delay(POLL_MS)
       }
     })
     this.traffic.push(() => trafficReport('ping', flow, sent, tally))

@@ -78,7 +78,7 @@ export const timed = ({ nowMs }: StageWorld, text: string): string =>
   `${(nowMs / 1_000).toFixed(3)} s: ${text}`
 
 /** Interval between checks that the node is running, in ms. */
-const LOOK_MS = 200
+const POLL_MS = 200
 
 export interface SimProgramContext {
   readonly world: StageWorld
@@ -108,7 +108,7 @@ export async function runSimProgram(
       const node = lab.node(from)
       await Promise.race([program.live(node), runtimeEnd(node)])
     }
-    if (!program.isOver) await world.delay(LOOK_MS)
+    if (!program.isOver) await world.delay(POLL_MS)
   }
 }
 

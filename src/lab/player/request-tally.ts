@@ -4,7 +4,7 @@ import { LATE_MS_MAX } from '../../node/network/late-replies.ts'
 import { AnswerTimes } from './round-trips.ts'
 
 /** Shortest wait for the last requests, in ms, since a queue may hold them although it held none before. */
-const PATIENCE_MS = 5_000
+const TIMEOUT_MS = 5_000
 /** Most requests without an answer that are remembered. */
 const OPEN_MAX = 65_536
 
@@ -46,7 +46,7 @@ export class RequestTally {
     let untilMs = Number.NEGATIVE_INFINITY
     for (const [number, sentMs] of this.open) {
       // A request that a later one has overtaken is most likely lost.
-      const leastMs = number > this.newestAnswered ? PATIENCE_MS : 0
+      const leastMs = number > this.newestAnswered ? TIMEOUT_MS : 0
       const waitMs = Math.min(LATE_MS_MAX, Math.max(leastMs, this.timeoutMs, 2 * this.slowestMs))
       untilMs = Math.max(untilMs, sentMs + waitMs)
     }

@@ -40,14 +40,14 @@ it('does not report the packets that a router drops in front of a paused node', 
 })
 
 it("prints a module's warning that is no deviation", async () => {
-  const said: string[] = []
+  const output: string[] = []
   const lab = parseLab('lab', '{version: 1, name: lab, nodes: {a: {}, b: {}}, links: [a -- b]}', {
     mode: 'sim',
   })
-  const simulation = await startSimulation(lab, { say: text => said.push(text) })
+  const simulation = await startSimulation(lab, { say: text => output.push(text) })
   simulation.lab.node('a').runtime.event('warn', 'module.leak', 'mine holds 9 messages')
   await simulation.end()
-  expect(said).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
+  expect(output).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
 })
 
 it("reports the connections that a service's HTTP server has no room for", async () => {

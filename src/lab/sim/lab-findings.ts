@@ -7,7 +7,7 @@ import type { LabWatch } from '../inproc/lab-watch.ts'
 import type { Player, ResultLine } from '../player/player.ts'
 
 /** Interval between two looks at the results, in µs. */
-const LOOK_US = 100_000
+const POLL_US = 100_000
 
 export class LabFindings {
   private readonly watch: LabWatch
@@ -16,7 +16,7 @@ export class LabFindings {
   private readonly deviations: VerdictFindings
   /** The keys of the findings that are shown. */
   private readonly shown = new Set<unknown>()
-  private lookAtUs = 0
+  private pollAtUs = 0
 
   constructor(watch: LabWatch, players: readonly Player[], verdict: () => Verdict, rules: VerdictRules) {
     this.watch = watch
@@ -28,8 +28,8 @@ export class LabFindings {
   /** Shows the results that are new, if it is time to look. */
   look(): void {
     const { watch } = this
-    if (!watch.isFollowed || watch.nowUs() < this.lookAtUs) return
-    this.lookAtUs = watch.nowUs() + LOOK_US
+    if (!watch.isFollowed || watch.nowUs() < this.pollAtUs) return
+    this.pollAtUs = watch.nowUs() + POLL_US
     this.showNew()
   }
 

@@ -5,8 +5,8 @@ import { TIMELESS_BITS_PER_SECOND } from '../../node/services/iperf/traffic.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { unknownNames } from '../file/events/workload-names.ts'
 import { planOf } from '../file/events/workload-plan.ts'
-import { type IperfReport, iperfRemarks } from '../flows/iperf-plan.ts'
-import { limitRemark, workloadLine } from '../flows/lines.ts'
+import { type IperfReport, iperfNotes } from '../flows/iperf-plan.ts'
+import { limitNote, workloadLine } from '../flows/lines.ts'
 import { linkReports } from '../flows/link-sums.ts'
 import type { WorkloadPlan } from '../flows/plan.ts'
 import { PlayedWorkloads, type ReportsOfFlows, type WorkloadStage } from '../flows/played-workloads.ts'
@@ -153,7 +153,7 @@ function iperfLine(report: IperfReport): ResultLine {
   if (report.failed !== null) return { text: `${title}: ${report.failed}`, isProblem: true }
   const again = report.retransmits === null ? '' : `, ${report.retransmits} sent again`
   const rate = `${(report.bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
-  return { text: `${title}: ${rate}${again}${iperfRemarks(report)}${limitRemark(report)}`, isProblem: false }
+  return { text: `${title}: ${rate}${again}${iperfNotes(report)}${limitNote(report)}`, isProblem: false }
 }
 
 /** The time at which to open a workload's connections. They overtake no fault, and no other user of their port. */

@@ -22,7 +22,7 @@ import type { WholeStage } from './whole-stage.ts'
 const EVERY = '1s'
 const PING_BYTES = 56
 /** Time between two looks for late answers at the end of a run, in ms. */
-const LOOK_MS = 100
+const POLL_MS = 100
 /** Further pings to a neighbour that missed the first, since a healthy link may be lossy or slow. */
 const RETRIES = { count: 100, everyMs: 200, timeout: '10s' }
 
@@ -212,7 +212,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     await Promise.all(this.asked)
     for (const { tally, from } of this.ordered)
       while (this.stage.lab.isRunning(from) && this.world.nowMs < tally.waitsUntilMs)
-        await new Promise<void>(resolve => this.world.at(this.world.nowMs + LOOK_MS, resolve))
+        await new Promise<void>(resolve => this.world.at(this.world.nowMs + POLL_MS, resolve))
     for (const { requester } of this.flows.keys()) requester.close?.()
   }
 

@@ -89,12 +89,12 @@ describe('sim/lab', () => {
     ]
     const text =
       'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {delay: 1ms}}]\n'
-    const said: string[] = []
+    const output: string[] = []
     const topology = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
-    const { traffic } = await simulateLab(FEATURES, topology, { say: line => said.push(line), seconds: 8 })
+    const { traffic } = await simulateLab(FEATURES, topology, { say: line => output.push(line), seconds: 8 })
     // Silent for a second each time; one that is paused answers what still waits for its answer, late.
     expect(traffic[0]).toMatchObject({ sent: 81, answered: 61, maxMs: 851 })
-    expect(said.slice(1)).toEqual(
+    expect(output.slice(1)).toEqual(
       expect.arrayContaining([
         '4.950 s: start b',
         '6.950 s: impair a--b delay=1ms',

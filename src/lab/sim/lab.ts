@@ -131,7 +131,7 @@ function simulated(features: Features, node: LabNode): LabNode {
 }
 
 /** Creates a world that prints the events of nodes' logs that the plug-ins name. */
-function loggingWorld(features: Features, seed: number, say: (text: string) => void): World {
+function loggingWorld(features: Features, seed: number, report: (text: string) => void): World {
   const printed = labHooks(features).flatMap(({ simLog = [] }) => simLog)
   const world: World = new World(features, {
     seed,
@@ -139,7 +139,7 @@ function loggingWorld(features: Features, seed: number, say: (text: string) => v
       const [, verb] = printed.find(([event]) => event.test(name)) ?? []
       // A node that is stopping logs such events too: do not print those.
       if (verb !== undefined && world.nodes.some(one => one.name === node))
-        say(timed(world, `${node} ${verb}: ${text}`))
+        report(timed(world, `${node} ${verb}: ${text}`))
     },
   })
   return world
@@ -250,11 +250,11 @@ export class Simulation implements LiveLab, WholeStage {
           for (const player of players) player.started?.(node)
           onStarted?.(node)
         }
-        const greetLife: typeof onLife = life => {
-          greet(life)
-          return onLife?.(life)
+        const greetIncarnation: typeof onLife = incarnation => {
+          greet(incarnation)
+          return onLife?.(incarnation)
         }
-        const node = await world.start(config, greetLife, onCreated)
+        const node = await world.start(config, greetIncarnation, onCreated)
         if (!isGreeted) greet(node)
         return node
       },

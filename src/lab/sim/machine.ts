@@ -40,7 +40,7 @@ export class VirtualTime implements Clock {
   }
 
   /** Returns the incarnation number for the next start of a node. */
-  nextLife(): number {
+  nextIncarnation(): number {
     return ++this.lives
   }
 
@@ -250,7 +250,7 @@ export class VirtualMachine implements Machine {
   /** A node calls this when it starts on the machine, to get its randomness. */
   beginLife(): Incarnation {
     return {
-      number: this.world.nextLife(),
+      number: this.world.nextIncarnation(),
       identity: new Prng(Math.imul(++this.lives, SEED_STRIDE) ^ this.seed),
       random: new Prng(this.seed),
       disk: this.disk.mount(),

@@ -138,7 +138,7 @@ export class World<Made extends Node = Node> {
       throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
     const machine = this.machine(name)
     const events = new EventLog(() => machine.wallMs())
-    const noteLife: CreationListener = node => {
+    const noteIncarnation: CreationListener = node => {
       this.verdicts.created(node)
       onCreated?.(node)
     }
@@ -149,11 +149,17 @@ export class World<Made extends Node = Node> {
       this.onEvent?.(name, event)
     })
     const load = supervisorOf(this.features, config)
-    if (load !== undefined) return this.startKept(load, config, events, onLife, noteLife)
+    if (load !== undefined) return this.startKept(load, config, events, onLife, noteIncarnation)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
     const node = await this.still(
-      Node.open(this.features, config, { machine, events, wires: this.wires, arena, onCreated: noteLife }),
+      Node.open(this.features, config, {
+        machine,
+        events,
+        wires: this.wires,
+        arena,
+        onCreated: noteIncarnation,
+      }),
     ).finally(() => {
       machine.disk.isInstant = false
     })

@@ -188,10 +188,10 @@ function clockMeters(
   if (Number.parseFloat(wall) === 0 && Number(speed) === 1) return []
   const { world } = run.stage
   const machine = world.machine(host)
-  const look = () => ({ ms: world.nowMs, reads: machine.wallReads, isUp: run.isRunning(host) })
-  let [last, hasRun] = [look(), false]
+  const poll = () => ({ ms: world.nowMs, reads: machine.wallReads, isUp: run.isRunning(host) })
+  let [last, hasRun] = [poll(), false]
   const read = (): number => {
-    const now = look()
+    const now = poll()
     hasRun ||= (last.isUp || now.isUp) && (now.ms > last.ms || now.reads > last.reads)
     last = now
     return Number(hasRun)

@@ -5,7 +5,7 @@ import { chance, FAULT_KINDS, logarithmic, pick } from '../sim/fault-kinds.ts'
 import { type LabEvent, nodeOf } from '../topology/topology.ts'
 import { type drawSchema, NETWORK_FAULTS, refuse } from './options.ts'
 import type { SeedRun } from './run.ts'
-import { callerPlace } from './runner/caller-place.ts'
+import { callerLocation } from './runner/caller-location.ts'
 
 const FAULTS_MAX = 4_096
 
@@ -60,7 +60,7 @@ async function aim(
 export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly number[]): Promise<void> {
   const { world } = run.stage
   const faults = draw(run, plan)
-  const origin = { by: 'random', place: callerPlace() } as const
+  const origin = { by: 'random', place: callerLocation() } as const
   for (const kind of plan.kinds) run.effects.tallyOf(kind, origin)
   const played = faults.map(async fault => {
     const number = run.drawn.push(fault)

@@ -61,8 +61,8 @@ export class Patches {
    * Replaces `new` of a class for code of incarnations, under each of its names in each place. Instances keep their
    * class.
    */
-  swapClass(places: readonly Untyped[], names: readonly string[], replacement: Replacement): void {
-    const real = places[0][names[0]!]
+  swapClass(targets: readonly Untyped[], names: readonly string[], replacement: Replacement): void {
+    const real = targets[0][names[0]!]
     if (typeof real !== 'function') return
     const swapped: Untyped = new Proxy(real, {
       construct(_, args, target): Untyped {
@@ -73,8 +73,8 @@ export class Patches {
       },
     })
     this.set(real.prototype, 'constructor', swapped)
-    for (const place of places)
-      for (const name of names) if (place[name] === real) this.set(place, name, swapped)
+    for (const target of targets)
+      for (const name of names) if (target[name] === real) this.set(target, name, swapped)
   }
 
   onUndo(undoing: () => void): void {

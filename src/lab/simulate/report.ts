@@ -54,8 +54,8 @@ export const messageOf = (error: Error & { errors?: unknown }): string =>
 /** Two failures count as the same if they have one kind, and one place in the user's code. */
 export function signatureOf(error: Error | undefined): string | undefined {
   const frame = traceFrames(error?.stack ?? '').find(({ file }) => !/node_modules|^node:|^$/.test(file))
-  const place = frame && `${frame.file}:${frame.line}:${frame.column}`
-  return error && `${error.name} ${place ?? error.message.replace(/\d+|\n.*/gs, '')}`
+  const location = frame && `${frame.file}:${frame.line}:${frame.column}`
+  return error && `${error.name} ${location ?? error.message.replace(/\d+|\n.*/gs, '')}`
 }
 
 /** Keeps the error itself, since runners make their diff from its fields. */

@@ -36,7 +36,7 @@ import {
   stopSchema,
 } from './options.ts'
 import { asError, messageOf, withMessage } from './report.ts'
-import { callerPlace } from './runner/caller-place.ts'
+import { callerLocation } from './runner/caller-location.ts'
 import { Site } from './site.ts'
 
 interface HostSettings {
@@ -224,7 +224,7 @@ export class SeedRun {
     const event = readEvent(this.settings.features, 'at 0s', text, this.stage.topology)
     if (event.action === 'stop') await this.stopHost(event.targets[0]!)
     else {
-      const played = this.play(event, { by: 'call', place: callerPlace() })
+      const played = this.play(event, { by: 'call', place: callerLocation() })
       const incarnation = this.programs.get(event.targets[0]!)?.incarnation
       // In every second seed, the end of a program comes before the writes that it has only begun.
       if (

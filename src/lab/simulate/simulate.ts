@@ -44,7 +44,7 @@ import { RunRecorder } from './recorder.ts'
 import { asError, lastWordsOf, saveRecording, signatureOf, withMessage } from './report.ts'
 import { rulesOfTest, SeedRun } from './run.ts'
 import { type AbortSignals, untilAborted } from './runner/abort.ts'
-import { callerPlace } from './runner/caller-place.ts'
+import { callerLocation } from './runner/caller-location.ts'
 import { type CallingTest, followTests } from './runner/calling-test.ts'
 import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
 import { type Sim, simOf } from './sim.ts'
@@ -271,9 +271,11 @@ function numbersIn(variable: string): number[] | undefined {
 
 /** @param warned - the deviations of the test's earlier seeds, which are not repeated */
 function warnOfVerdict(test: SimulatedTest, { seed, verdict }: SeedResult, warned: Set<string>): void {
-  const news = judgeVerdict(verdict, rulesOfTest(test)).warnings.filter(one => !warned.has(deviationKey(one)))
-  for (const one of news) warned.add(deviationKey(one))
-  for (const text of deviationTexts(news))
+  const update = judgeVerdict(verdict, rulesOfTest(test)).warnings.filter(
+    one => !warned.has(deviationKey(one)),
+  )
+  for (const one of update) warned.add(deviationKey(one))
+  for (const text of deviationTexts(update))
     process.emitWarning(`seed ${seed}: ${text}`, { code: 'PUTNEXT_DEVIATION' })
 }
 
@@ -332,7 +334,12 @@ export function simulator(features: Features, encode: SimulatedTest['encode'], r
     const hooks = { transform, resolve }
     for (const [name, hook] of Object.entries(hooks))
       if (hook !== undefined && typeof hook !== 'function') refuse(`simulate: ${name}: must be a function`)
-    const settings = { ...checked('simulate', simulateSchema, plain), features, hooks, place: callerPlace() }
+    const settings = {
+      ...checked('simulate', simulateSchema, plain),
+      features,
+      hooks,
+      place: callerLocation(),
+    }
     // Only a lab with a link checks the values of `link`.
     meshOf(settings, { a: {}, b: {} })
     const results = inContextOf(body, () => {

@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 
 const LINE_FEED = 0x0a
-const PIECE_BYTES = 256 * 1_024
+const CHUNK_BYTES = 256 * 1_024
 /** Enough of the first line for the lab's name and its random id. */
 const HEAD_BYTES = 160
 
@@ -51,7 +51,7 @@ export class JournalLines<Entry> {
   /** Yields the entries after `position`, except one that is still being written. */
   *read(): Generator<Entry> {
     const { size } = this
-    for (let length = PIECE_BYTES; this.position < size;) {
+    for (let length = CHUNK_BYTES; this.position < size;) {
       const bytes = this.bytesAt(this.position, Math.min(length, size - this.position))
       // Zeros are the hole that old entries have left.
       const holeEnd = bytes.lastIndexOf(0) + 1

@@ -6,7 +6,7 @@
  * of the summary must be plain data, in maps, sets and arrays, and must not grow with the number of faults.
  */
 import { closeSync, fstatSync, openSync, writeFileSync } from 'node:fs'
-import { cableEnds, type LabPiece, pieceKey } from '../file/pieces.ts'
+import { cableEnds, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { CHECKPOINT_BYTES, JournalReplay } from './journal-checkpoint.ts'
 import { JournalLines } from './journal-lines.ts'
@@ -36,7 +36,7 @@ export type JournalEntry =
   /** A link is about to be made in one of the lab's namespaces. */
   | { readonly kind: 'link'; readonly namespace: string; readonly name: string }
   /** A piece was created completely. */
-  | { readonly kind: 'made'; readonly piece: LabPiece }
+  | { readonly kind: 'made'; readonly piece: KernelObject }
   /** A piece was removed. `piece` is its key. */
   | { readonly kind: 'removed'; readonly piece: string }
   /** A link gets shared memory. These entries are numbered from 0, and numbers are never reused. */
@@ -174,7 +174,7 @@ export interface SharedProcessRecord extends ProcessRecord {
 }
 
 /** The time of a node in a shared process, from one start to the next end. */
-export interface SharedLifeRecord {
+export interface SharedIncarnationRecord {
   readonly id: string
   readonly node: string
   readonly process: SharedProcessRecord
@@ -200,7 +200,7 @@ export interface JournalSummary {
   readonly namespaces: readonly string[]
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
   /** The existing pieces, by key. */
-  readonly pieces: ReadonlyMap<string, LabPiece>
+  readonly pieces: ReadonlyMap<string, KernelObject>
   /** Links recorded after the last completed piece, which may be only partly created. */
   readonly halfMade: readonly { readonly namespace: string; readonly name: string }[]
   /** The number of each link's memory. */
@@ -222,7 +222,7 @@ export interface JournalSummary {
   /** Every shared process ever recorded, by name. */
   readonly sharedProcesses: ReadonlyMap<string, SharedProcessRecord>
   /** The latest life of each node in a shared process. */
-  readonly sharedLives: ReadonlyMap<string, SharedLifeRecord>
+  readonly sharedLives: ReadonlyMap<string, SharedIncarnationRecord>
   /** The last two processes of each node, and all shared processes. */
   readonly allProcesses: readonly ProcessRecord[]
   /** Nodes that were ended on purpose and not started again. */
@@ -264,7 +264,7 @@ class Summary implements JournalSummary {
   gateway: ProcessRecord | null = null
   namespaces: string[] = []
   readonly links: { namespace: string; name: string }[] = []
-  readonly pieces = new Map<string, LabPiece>()
+  readonly pieces = new Map<string, KernelObject>()
   halfMade: { namespace: string; name: string }[] = []
   readonly memories = new Map<string, number>()
   readonly started = new Map<string, NodeStart>()
@@ -274,7 +274,7 @@ class Summary implements JournalSummary {
   readonly processes = new Map<string, ProcessRecord>()
   readonly ownReasons = new Map<string, string>()
   readonly sharedProcesses = new Map<string, SharedProcessRecord>()
-  readonly sharedLives = new Map<string, SharedLifeRecord>()
+  readonly sharedLives = new Map<string, SharedIncarnationRecord>()
   readonly recentProcesses = new Map<string, ProcessRecord[]>()
   readonly stopped = new Set<string>()
   readonly paused = new Set<string>()
@@ -328,7 +328,7 @@ class Summary implements JournalSummary {
       this.links.push({ namespace: entry.namespace, name: entry.name })
       this.halfMade.push(this.links.at(-1)!)
     } else if (entry.kind === 'made') {
-      this.pieces.set(pieceKey(entry.piece), entry.piece)
+      this.pieces.set(kernelObjectKey(entry.piece), entry.piece)
       this.halfMade = []
       for (const { node, interface: device } of cableEnds(entry.piece))
         this.newInterfaces.set(node, (this.newInterfaces.get(node) ?? new Set()).add(device))
@@ -374,8 +374,9 @@ class Summary implements JournalSummary {
       const process = this.sharedProcesses.get(entry.to)!
       this.sharedLives.set(entry.node, { id: entry.life, node: entry.node, process, state: 'running' })
     } else if (entry.kind === 'life') {
-      const life = this.sharedLives.get(entry.node)
-      if (life?.id === entry.life) this.sharedLives.set(entry.node, { ...life, state: entry.state })
+      const incarnation = this.sharedLives.get(entry.node)
+      if (incarnation?.id === entry.life)
+        this.sharedLives.set(entry.node, { ...incarnation, state: entry.state })
     } else if (entry.kind === 'process' || entry.kind === 'left') {
       this.sharedLives.delete(entry.node)
       this.ownReasons.delete(entry.node)

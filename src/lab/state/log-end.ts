@@ -8,7 +8,7 @@ export const LOG_BYTES_MAX = 16 * 1_024 * 1_024
 const BLOCK_BYTES = 512
 const EMPTY_PAGE = Buffer.alloc(4_096)
 
-export interface LogPiece {
+export interface LogChunk {
   readonly bytes: Buffer
   /** Offset after `bytes`, from which the next read goes on. */
   readonly end: number
@@ -17,7 +17,7 @@ export interface LogPiece {
 }
 
 /** Reads the newest bytes after the offset `from`. A log that has become shorter has started anew. */
-export function readLog(fd: number, from = 0, maxBytes = LOG_BYTES_MAX): LogPiece {
+export function readLog(fd: number, from = 0, maxBytes = LOG_BYTES_MAX): LogChunk {
   const { size } = fstatSync(fd)
   const start = Math.max(from > size ? 0 : from, size - maxBytes)
   const buffer = Buffer.allocUnsafe(size - start)

@@ -15,7 +15,7 @@ import { spawnWatched, WAITER_VARIABLE, type WatchedProcess } from '../../stack/
 import { processIds, statFields } from '../../stack/host/process/processes.ts'
 import { GUARD_VARIABLE } from '../../stack/host/process/waiting-guard.ts'
 import type { ProcessRecord } from './journal.ts'
-import { isSameStart, lookAtProcess } from './process-table.ts'
+import { inspectProcess, isSameStart } from './process-table.ts'
 
 /** The environment variable that every process of a lab has, and hands on to its children. */
 export const MARK_VARIABLE = 'PUTNEXT_LAB'
@@ -66,7 +66,7 @@ function readProc(pid: number, file: string): string | null {
 
 /** The state of the recorded process, as ps(1) abbreviates it. Null if it is gone, or its id was reused. */
 function stateOf({ pid, startTime }: ProcessRecord): string | null {
-  const found = lookAtProcess(pid)
+  const found = inspectProcess(pid)
   if (found === null) return null
   return isSameStart(startTime, found.startTime) ? found.state : null
 }
@@ -78,7 +78,7 @@ export const isAlive = (record: ProcessRecord): boolean => ![null, 'Z', 'X'].inc
 export const isPaused = (record: ProcessRecord): boolean => stateOf(record) === 'T'
 
 export function recordOf(pid: number): ProcessRecord | null {
-  const found = lookAtProcess(pid)
+  const found = inspectProcess(pid)
   return found && { pid, startTime: found.startTime }
 }
 
@@ -188,19 +188,19 @@ export function signalAll(list: () => readonly ProcessRecord[], signal: 'SIGSTOP
 
 const POLL_MS = 10
 /** Time between SIGTERM and SIGKILL, in ms. */
-export const PATIENCE_MS = 2_000
+export const TIMEOUT_MS = 2_000
 /** Time in ms to wait for a killed process to disappear. */
 const KILLED_MS = 3_000
 
 /**
  * Ends processes with SIGTERM, then SIGKILL.
  * @param list - called repeatedly, so that children started meanwhile are ended too
- * @param patience - time between the two signals, in ms
+ * @param timeout - time between the two signals, in ms
  * @returns the survivors, which we are not permitted to end
  */
 export async function endProcesses(
   list: () => readonly ProcessRecord[],
-  patience: number | ((record: ProcessRecord) => number) = PATIENCE_MS,
+  timeout: number | ((record: ProcessRecord) => number) = TIMEOUT_MS,
 ): Promise<ProcessRecord[]> {
   /** When SIGTERM was sent, by process id. */
   const asked = new Map<number, number>()
@@ -212,7 +212,7 @@ export async function endProcesses(
       const since = asked.get(record.pid)
       if (since === undefined) asked.set(record.pid, now)
       const waited = now - (since ?? now)
-      const patienceMs = typeof patience === 'number' ? patience : patience(record)
+      const patienceMs = typeof timeout === 'number' ? timeout : timeout(record)
       if (waited > patienceMs + KILLED_MS) return [...left]
       if (waited >= patienceMs) signalProcess(record, 'SIGKILL')
       else if (since === undefined) {

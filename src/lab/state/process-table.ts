@@ -20,7 +20,7 @@ function usesProc(): boolean {
 }
 
 /** @returns null if there is no such process */
-export function lookAtProcess(pid: number): ListedProcess | null {
+export function inspectProcess(pid: number): ListedProcess | null {
   if (!usesProc()) return askPs(pid)
   const fields = statFields(pid)
   return fields && { state: fields[0]!, startTime: fields[19]! }

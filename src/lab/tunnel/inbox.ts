@@ -54,8 +54,8 @@ class TunnelSource {
 
   constructor(machine: number, at: number) {
     this.machine = machine
-    this.partial = Array.from({ length: PARTIAL_MAX }, (_, place) => ({
-      at: at + place * MESSAGE_BYTES_MAX,
+    this.partial = Array.from({ length: PARTIAL_MAX }, (_, slot) => ({
+      at: at + slot * MESSAGE_BYTES_MAX,
       first: -1,
       missingBytes: 0,
     }))
@@ -64,8 +64,8 @@ class TunnelSource {
   /** Finds the message that began with this counter. A new message takes a free place, or that of the oldest. */
   messageOf(first: number, length: number): PartialMessage {
     let oldest = this.partial[0]!
-    for (let place = 0; place < PARTIAL_MAX; place++) {
-      const message = this.partial[place]!
+    for (let slot = 0; slot < PARTIAL_MAX; slot++) {
+      const message = this.partial[slot]!
       if (message.first === first) return message
       if (message.first < oldest.first) oldest = message
     }

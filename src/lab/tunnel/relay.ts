@@ -17,7 +17,7 @@ import {
   TRAIN_WORDS,
 } from '../../stack/driver/wireguard/carrier.ts'
 import { formatEndpoint, makeEndpoint } from '../../stack/driver/wireguard/endpoint.ts'
-import { hasNativeWay, NativeCarrier, nativeCipher } from '../../stack/driver/wireguard/native.ts'
+import { hasNativePath, NativeCarrier, nativeCipher } from '../../stack/driver/wireguard/native.ts'
 import { portableCipher } from '../../stack/driver/wireguard/portable.ts'
 import { ERRNO, hostError } from '../../stack/host/host-error.ts'
 import type { TunDevice } from '../../stack/host/tun.ts'
@@ -106,7 +106,7 @@ export class TunnelRelay {
   constructor(lab: RunningLab, { fd, key, peers, silenceMs }: RelaySettings, fail: (error: Error) => void) {
     const { shim } = lab.site
     const here = lab.topology.machines!.here!
-    const cipher = hasNativeWay(shim) ? nativeCipher(shim) : portableCipher
+    const cipher = hasNativePath(shim) ? nativeCipher(shim) : portableCipher
     const machines = [...new Set(plannedTunnels(lab.topology, null).map(({ machine }) => machine))]
     this.lab = lab
     this.sendsHeartbeats = silenceMs !== undefined

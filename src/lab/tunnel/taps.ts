@@ -20,13 +20,13 @@ export class TapSet {
 
   /** @param into - receives each frame that is read, at its start */
   constructor(shim: Shim, into: Uint8Array, onReadable: () => void) {
-    const doing = 'poll the TAP devices'
+    const action = 'poll the TAP devices'
     this.shim = shim as Shim & SocketCalls
-    this.arenaId = orThrow(shim.bindArena(into), doing)
-    this.epoll = orThrow(this.shim.epollOpen(), doing)
+    this.arenaId = orThrow(shim.bindArena(into), action)
+    this.epoll = orThrow(this.shim.epollOpen(), action)
     this.port = orThrow(
       shim.attach(this.epoll, this.arenaId, this.desc, new Float64Array(1), onReadable),
-      doing,
+      action,
     )
     shim.pollStart(this.port, POLL_READABLE)
   }

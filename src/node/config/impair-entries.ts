@@ -3,7 +3,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import type { ConfigPath } from './network.ts'
 
-export interface ImpairRemark {
+export interface ImpairNote {
   readonly path: ConfigPath
   readonly message: string
 }
@@ -40,13 +40,13 @@ const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+
 export function loneImpairKeys(
   content: unknown,
   lenders: (path: ConfigPath) => readonly ImpairEntry[] = () => [],
-): ImpairRemark[] {
-  const places = impairEntries(content)
+): ImpairNote[] {
+  const entries = impairEntries(content)
   const has = (at: ConfigPath, key: string): boolean =>
-    [...places.filter(([path]) => ownerOf(path) === ownerOf(at)), ...lenders(at)].some(
+    [...entries.filter(([path]) => ownerOf(path) === ownerOf(at)), ...lenders(at)].some(
       ([, values]) => (values[key] ?? (key === 'rate' ? values['preset'] : undefined)) !== undefined,
     )
-  return places.flatMap(([path, values]) =>
+  return entries.flatMap(([path, values]) =>
     MODIFIERS.filter(([key, needed]) => isOn(values[key]) && !has(path, needed)).map(([key, needed]) => ({
       path: [...path, key],
       message: `${key} does nothing without ${needed}`,
@@ -81,7 +81,7 @@ export const loneKeyLines = (content: unknown): string[] =>
   loneImpairKeys(content).map(({ path, message }) => `${path.join('.')}: ${message}`)
 
 /** Finds the values of `burst` that were probably meant as packets. */
-export const tinyBursts = (content: unknown): ImpairRemark[] =>
+export const tinyBursts = (content: unknown): ImpairNote[] =>
   impairEntries(content)
     .filter(([, { burst }]) => isBelowPacket(parseBytes(String(burst))))
     .map(([path, { burst }]) => ({

@@ -1,6 +1,6 @@
 /** The words of impairments and events, and the warnings for values that are easy to misread. It loads no stack. */
 import { withUnits } from '../../stack/module/impair/impair-values.ts'
-import { type ImpairEntry, type ImpairRemark, impairEntries, tinyBursts } from './impair-entries.ts'
+import { type ImpairEntry, type ImpairNote, impairEntries, tinyBursts } from './impair-entries.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
@@ -15,7 +15,7 @@ export function withPresetKey(words: readonly string[]): string[] {
 }
 
 /** Finds the `impair` events in the content of a lab file, each with its values. */
-export function eventPlaces(content: unknown): ImpairEntry[] {
+export function eventPaths(content: unknown): ImpairEntry[] {
   const { events = [] } = content as { events?: Record<string, string>[] }
   return events.flatMap((event, i) =>
     Object.entries(event).flatMap(([when, what]): ImpairEntry[] => {
@@ -34,11 +34,11 @@ const unitless = (values: ImpairEntry[1]): [key: string, message: string][] =>
     .map(([key, meant]) => [key, `${values[key]} is ${meant}; write ${meant}`])
 
 /** @returns a warning for each number without a unit in a file's content */
-export const unitlessNumbers = (content: unknown): ImpairRemark[] => [
+export const unitlessNumbers = (content: unknown): ImpairNote[] => [
   ...impairEntries(content).flatMap(([path, values]) =>
     unitless(values).map(([key, message]) => ({ path: [...path, key], message })),
   ),
-  ...eventPlaces(content).flatMap(([path, values]) =>
+  ...eventPaths(content).flatMap(([path, values]) =>
     unitless(values).map(([key, message]) => ({ path, message: `${key}: ${message}` })),
   ),
 ]

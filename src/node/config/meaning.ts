@@ -12,7 +12,7 @@ import { checkOwnLinks, upperOf } from './own-link.ts'
 import { checkProcessors } from './processors.ts'
 import { checkReplaced } from './replace.ts'
 import { type ConfigHooks, type NodeConfig, nodeSchema, type TapLinkConfig } from './schema.ts'
-import { configured, keysOfService, type ServiceName, servicePlaces } from './services.ts'
+import { configured, keysOfService, type ServiceName, serviceEndpoints } from './services.ts'
 
 export interface Contradiction {
   readonly path: ConfigPath
@@ -100,7 +100,7 @@ function switchLinks(features: Features, config: NodeConfig): Contradiction[] {
     found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
   if (config.filter !== undefined)
     found.push({ path: ['filter'], message: 'a switch has no IP; push the module "filter" on its links' })
-  if (servicePlaces(features, config.services).length > 0)
+  if (serviceEndpoints(features, config.services).length > 0)
     found.push({ path: ['services'], message: 'a switch has no addresses, so they would be unreachable' })
   return found
 }
@@ -127,12 +127,12 @@ function servicePorts(features: Features, config: NodeConfig): Contradiction[] {
   const hasTrust = isProtected(features, config)
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
-  for (const { service, owner, protocol, port } of servicePlaces(features, config.services, hasTrust)) {
-    const place = `${protocol} ${port}`
-    const other = taken.get(place)
+  for (const { service, owner, protocol, port } of serviceEndpoints(features, config.services, hasTrust)) {
+    const key = `${protocol} ${port}`
+    const other = taken.get(key)
     if (other !== undefined && !found.some(({ path }) => path.at(-1) === service))
       found.push({ path: keysOfService(owner), message: `port ${port} is ${other}'s already` })
-    taken.set(place, service)
+    taken.set(key, service)
   }
   return found
 }

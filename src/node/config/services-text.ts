@@ -3,7 +3,7 @@
 import type { ListeningPort } from '../base/listening-port.ts'
 import type { Features } from '../features.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
-import { placedServices, type ServicesConfig, servicePlaces } from './services.ts'
+import { placedServices, type ServicesConfig, serviceEndpoints } from './services.ts'
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. @param open - of a running node */
 export function servicesText(
@@ -13,7 +13,7 @@ export function servicesText(
   unhealthy: readonly string[] = [],
   open: readonly ListeningPort[] = [],
 ): string {
-  const declared = servicePlaces(features, services).map(
+  const declared = serviceEndpoints(features, services).map(
     ({ service, owner, protocol, port }): ListeningPort => {
       const kernel = kernelAddressOf(owner.entry)
       const isCarried = owner.info.rpcPort !== undefined && protocol === 'tcp' && kernel === null

@@ -96,7 +96,7 @@ export const keysOfService = ({ name, hosted }: PlacedService): string[] =>
 export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean): readonly ServicePort[] =>
   (hasTrust ? info.underTrust?.ports?.(options) : undefined) ?? info.ports?.(options) ?? []
 
-export const servicePlaces = (
+export const serviceEndpoints = (
   features: Features,
   services: ServicesConfig,
   hasTrust = false,

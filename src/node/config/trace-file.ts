@@ -6,7 +6,7 @@ import { readTextFile, TEXT_BYTES_MAX } from '../../stack/host/file/text-file.ts
 import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/impair-options.ts'
 import { ExpansionBudget, overBudget, VALUE_CHARACTERS } from './budget.ts'
-import { type ImpairRemark, impairEntries } from './impair-entries.ts'
+import { type ImpairNote, impairEntries } from './impair-entries.ts'
 
 const FILE_BYTES_MAX = 32 * 1024 * 1024
 /** Bytes of a trace file that count as one value of the budget. */
@@ -71,7 +71,7 @@ export function withTrace<T extends Readonly<Record<string, unknown>>>(values: T
 
 /** A place that names a trace. */
 interface TraceUse {
-  readonly path: ImpairRemark['path']
+  readonly path: ImpairNote['path']
   readonly file: string
   give(packed: string): void
 }
@@ -108,14 +108,14 @@ export class TraceFiles {
    * As {@link loadTraces}.
    * @param copies - the number of places to which the impairment at a path goes
    */
-  load(content: unknown, copies: (path: ImpairRemark['path']) => number = () => 1): ImpairRemark[] {
+  load(content: unknown, copies: (path: ImpairNote['path']) => number = () => 1): ImpairNote[] {
     const uses = traceUses(content).map(use => ({ ...use, key: this.keyOf(use.file) }))
     const message = overBudget('the traces up to here', 'shorten them, or use them in fewer places')
     const unread = new Map(uses.flatMap(use => (this.known.has(use.key) ? [] : [[use.key, use.path]])))
     for (const [key, path] of unread)
       if (!this.budget.spend(Math.min(fileBytes(key), FILE_BYTES_MAX) / VALUE_BYTES))
         return [{ path, message }]
-    const mistakes: ImpairRemark[] = []
+    const mistakes: ImpairNote[] = []
     const bad = new Set<string>()
     for (const { path, file, key, give } of uses) {
       if (bad.size >= BAD_FILES_MAX) break
@@ -146,6 +146,6 @@ export class TraceFiles {
 }
 
 /** Adds `traceData`, in place, to the impairments and events in a file's checked content. @returns the mistakes */
-export function loadTraces(content: unknown, directory: string): ImpairRemark[] {
+export function loadTraces(content: unknown, directory: string): ImpairNote[] {
   return new TraceFiles(directory, new ExpansionBudget()).load(content)
 }

@@ -167,9 +167,9 @@ describe('node/bridged-stream', () => {
     const { peer, far, carrier } = await bridge()
     peer.resume()
     const failed = new Promise(resolve => peer.on('error', resolve))
-    const told = new Promise(resolve => far.on('error', resolve))
+    const reported = new Promise(resolve => far.on('error', resolve))
     carrier.destroy()
-    expect(await told).toMatchObject({ code: 'ECONNRESET' })
+    expect(await reported).toMatchObject({ code: 'ECONNRESET' })
     await failed
   })
 

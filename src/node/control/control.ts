@@ -28,7 +28,7 @@ import { controlRoutes } from './routes.ts'
 const BODY_BYTES_MAX = 3 * 1024 * 1024
 const HEADER_TIMEOUT_MS = 10_000
 /** Interval between checks for connections that have been idle too long, in ms. */
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 
 /** HTTP status of each error code. Other errors get 500, and a wrong method gets 405 with the header `Allow`. */
 const STATUS: Partial<Record<ErrorCode, number>> = {
@@ -90,7 +90,7 @@ export class ControlPort {
     this.server = createServer({
       headersTimeout: HEADER_TIMEOUT_MS,
       requestTimeout: 0,
-      connectionsCheckingInterval: LOOK_MS,
+      connectionsCheckingInterval: POLL_MS,
     })
     this.server.maxConnections = CONNECTIONS_MAX + REFUSALS_MAX
     // A client that has ended its own direction, as "nc -NU" does, still wants the response.

@@ -56,8 +56,8 @@ async function serve(
 ): Promise<void> {
   const { port, address, intervalSeconds, once } = request
   await new Promise<void>((resolve, reject) => {
-    const place = address === undefined ? { port } : { port, address }
-    IperfServer.start({ network, ...place, intervalSeconds, once, report, onClosed: resolve }).then(
+    const endpoint = address === undefined ? { port } : { port, address }
+    IperfServer.start({ network, ...endpoint, intervalSeconds, once, report, onClosed: resolve }).then(
       server => {
         const stop = (): void => server.close()
         signal.addEventListener('abort', stop, { once: true })

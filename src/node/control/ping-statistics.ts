@@ -75,7 +75,7 @@ export async function pingSeries(
   const statistics = new PingStatistics(request.address)
   const { address, bytes, timeoutMs, ttl } = request
   const late: LateReply[] = []
-  const lastCame = new AbortController()
+  const lastArrived = new AbortController()
   for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
     const began = performance.now()
     const own = await network.ping({
@@ -86,7 +86,7 @@ export async function pingSeries(
       signal,
       onLate: milliseconds => {
         late.push({ sequence, milliseconds })
-        if (sequence === request.count) lastCame.abort()
+        if (sequence === request.count) lastArrived.abort()
       },
       ...(ttl === undefined ? {} : { ttl }),
     })
@@ -97,7 +97,9 @@ export async function pingSeries(
       const slowestMs = Math.max(statistics.summary().late?.max ?? 0, ...late.map(one => one.milliseconds))
       const restMs = Math.min(2 * slowestMs, LATE_MS_MAX) - timeoutMs
       if (restMs > 0)
-        await delay(restMs, undefined, { signal: AbortSignal.any([signal, lastCame.signal]) }).catch(() => {})
+        await delay(restMs, undefined, { signal: AbortSignal.any([signal, lastArrived.signal]) }).catch(
+          () => {},
+        )
     }
     const result = late.length === 0 ? own : { ...own, late: late.splice(0) }
     statistics.add(result)

@@ -149,8 +149,8 @@ function announce(node: Node, socket: StreamSocket): number | null {
 
 export async function postListen({ node, body, response, signal }: ControlContext): Promise<void> {
   const { port, address, count = Number.POSITIVE_INFINITY } = body as TcpListenRequest
-  const place = { port, ...(address === undefined ? {} : { address }) }
-  const listener = await node.network.listenStreams(place).catch(error => {
+  const endpoint = { port, ...(address === undefined ? {} : { address }) }
+  const listener = await node.network.listenStreams(endpoint).catch(error => {
     throw portInUse(node.features, error, 'tcp', port, node.config.services)
   })
   let left = count

@@ -11,7 +11,7 @@ import { RCODE } from './constants.ts'
 import { DnsExchange, type Question, type ServerAddress } from './exchange.ts'
 
 /** Longest time before a change of the servers is noticed, in ms. */
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 /** Most new starts of an inquiry after a change of the network, so that a flapping link cannot starve it. */
 const RESTARTS_MAX = 2
 
@@ -90,7 +90,7 @@ export function askServers(
       if (nowMs >= endMs || (awaited.length === 0 && listed.length > 0))
         return end(denier === undefined ? failureOf(all) : { answer: denier.answer })
       if (denier !== undefined) inquiry.onDenied?.()
-      let nextMs = nowMs + LOOK_MS
+      let nextMs = nowMs + POLL_MS
       let startMs = 0
       for (const exchange of awaited) {
         if (exchange.firstMs === null) {

@@ -28,7 +28,7 @@ export class DnsStreams {
   /** @throws StackError `ERR_ADDR_IN_USE` */
   constructor(
     runtime: Runtime,
-    place: { readonly address?: string; readonly port: number } & GateOptions,
+    endpoint: { readonly address?: string; readonly port: number } & GateOptions,
     answer: Answer,
   ) {
     this.runtime = runtime
@@ -39,7 +39,7 @@ export class DnsStreams {
       `the DNS server has ${CONNECTIONS_MAX} connections (the limit); new ones are reset`,
       () => runtime.clock.now() / 1_000,
     )
-    this.listener = TcpListener.open(runtime, place)
+    this.listener = TcpListener.open(runtime, endpoint)
     this.listener.onConnection = () => {
       for (let conn = this.listener.accept(); conn !== null; conn = this.listener.accept()) this.accept(conn)
     }

@@ -27,7 +27,7 @@ function fits(name: string): boolean {
 export class DnsWriter {
   private bytes = new Uint8Array(FIRST_BYTES)
   /** Offset of each name and name suffix written so far, for compression. */
-  private readonly places = new Map<string, number>()
+  private readonly nameOffsets = new Map<string, number>()
   /** Whether a name of the record that is being written does not fit. */
   private isRefused = false
   /** Whether a record did not fit into the message. */
@@ -82,16 +82,16 @@ export class DnsWriter {
 
   /** @param isWhole - for the target of an SRV record, which must not be compressed: RFC 2782 */
   name(name: string, isWhole = false): void {
-    if (!this.places.has(name) && !fits(name)) {
+    if (!this.nameOffsets.has(name) && !fits(name)) {
       this.isRefused = true
       return
     }
     const labels = name === '' ? [] : name.split('.')
     for (let i = 0; i < labels.length; i++) {
       const rest = labels.slice(i).join('.')
-      const known = this.places.get(rest)
+      const known = this.nameOffsets.get(rest)
       if (known !== undefined && !isWhole) return this.u16(0xc000 | known)
-      if (known === undefined && this.length <= POINTER_MAX) this.places.set(rest, this.length)
+      if (known === undefined && this.length <= POINTER_MAX) this.nameOffsets.set(rest, this.length)
       this.text(labels[i]!)
     }
     this.u8(0)
@@ -109,7 +109,7 @@ export class DnsWriter {
     this.raw(question)
     for (let at = 0; question[at]! > 0; at += 1 + question[at]!) {
       const rest = readName(question, at, 0, question.length)
-      if (rest !== null) this.places.set(rest.name, base + at)
+      if (rest !== null) this.nameOffsets.set(rest.name, base + at)
     }
   }
 
@@ -132,7 +132,7 @@ export class DnsWriter {
   }
 
   private takeBack(from: number): void {
-    for (const [name, at] of this.places) if (at >= from) this.places.delete(name)
+    for (const [name, at] of this.nameOffsets) if (at >= from) this.nameOffsets.delete(name)
     this.length = from
   }
 

@@ -37,7 +37,7 @@ export interface FlowContext {
 }
 
 export function nameFlow(
-  place: FlowContext,
+  context: FlowContext,
   order: SourceOrder | SinkOrder,
   id: number,
   end: NamedEnd,
@@ -45,7 +45,7 @@ export function nameFlow(
   const { naming, settings } = order
   if (naming === undefined || settings.transport !== 'tcp' || end.includes(0)) return
   const hasSize = 'schedule' in order ? order.schedule.sizes !== null : order.forUs === null
-  place.nameConnection?.(end, naming.isNumbered ? `${naming.name}[${id}]` : naming.name, hasSize)
+  context.nameConnection?.(end, naming.isNumbered ? `${naming.name}[${id}]` : naming.name, hasSize)
 }
 
 /** Longest wait for a handshake that a duration counts from, and for the first of a sink's datagrams, in µs. */

@@ -37,7 +37,7 @@ export class DatagramSender extends FlowSender {
   protected open(address: string): void {
     const { port, settings } = this.order
     this.socket = fromSourcePort(this.order, this.flow.id, localPort =>
-      this.place.network.openDatagrams(address, port, settings.dscp << 2, localPort),
+      this.context.network.openDatagrams(address, port, settings.dscp << 2, localPort),
     )
     this.socket.onWritable = () => this.send()
     this.socket.onError = error => this.end(false, error.message)
@@ -46,7 +46,7 @@ export class DatagramSender extends FlowSender {
 
   protected sendDue(): void {
     const { beginUs, settings, schedule } = this.order
-    const { clock } = this.place
+    const { clock } = this.context
     for (let burst = 0; Math.round(this.dueUs) < schedule.forUs!; burst++) {
       const nowUs = clock.nowUs()
       const dueUs = beginUs + Math.round(this.dueUs)

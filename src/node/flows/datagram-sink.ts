@@ -16,7 +16,7 @@ const SILENCE_US = 1_000_000
 
 export class DatagramSink implements OpenSink {
   readonly done: Promise<void>
-  private readonly place: FlowContext
+  private readonly context: FlowContext
   readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly meters = new Map<number, ArrivalMeter>()
@@ -32,15 +32,15 @@ export class DatagramSink implements OpenSink {
   private waiting: { readonly expected: number; readonly alarm: FlowAlarm; readonly end: () => void } | null =
     null
 
-  constructor(place: FlowContext, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
-    this.place = place
+  constructor(context: FlowContext, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
+    this.context = context
     this.order = order
     this.onFlow = onFlow
     this.done = this.completion.promise
   }
 
   async listen(): Promise<this> {
-    const { network, datagramPorts } = this.place
+    const { network, datagramPorts } = this.context
     const { port: number, beginUs } = this.order
     const port: SharedSinkPort = datagramPorts.get(number) ?? {
       listener: network.listenDatagrams(number),
@@ -68,7 +68,7 @@ export class DatagramSink implements OpenSink {
     this.port = null
     port?.sinks.splice(port.sinks.indexOf(this), 1)
     if (port?.sinks.length !== 0) return null
-    this.place.datagramPorts.delete(this.order.port)
+    this.context.datagramPorts.delete(this.order.port)
     return port
   }
 
@@ -78,7 +78,7 @@ export class DatagramSink implements OpenSink {
     if (size < FLOW_DATAGRAM_BYTES_MIN || id < 0) return void this.strays++
     if (head !== this.head) this.view = new DataView(head.buffer, head.byteOffset, head.byteLength)
     this.head = head
-    const nowUs = this.place.clock.nowUs()
+    const nowUs = this.context.clock.nowUs()
     const sentUs = datagramTimeOf(this.view)
     if (!(sentUs >= 0 && sentUs <= nowUs)) return void this.strays++
     // Other workloads may use this port before and after.
@@ -102,7 +102,7 @@ export class DatagramSink implements OpenSink {
 
   async drain(expected: number): Promise<void> {
     if (this.counted >= expected || this.port === null) return
-    const { clock } = this.place
+    const { clock } = this.context
     const sinceUs = clock.nowUs() + (this.order.patienceUs ?? 0)
     await new Promise<void>(end => {
       const check = (): void => {

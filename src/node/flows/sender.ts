@@ -9,7 +9,7 @@ export type SenderCounts = Pick<
 >
 
 export abstract class FlowSender {
-  protected readonly place: FlowContext
+  protected readonly context: FlowContext
   protected readonly order: SourceOrder
   protected readonly flow: PlannedFlow
   protected startUs: number
@@ -20,14 +20,14 @@ export abstract class FlowSender {
   protected readonly pacer: FlowAlarm
   private readonly onOver: (flow: SentFlow) => void
 
-  constructor(place: FlowContext, order: SourceOrder, flow: PlannedFlow, onOver: (flow: SentFlow) => void) {
-    this.place = place
+  constructor(context: FlowContext, order: SourceOrder, flow: PlannedFlow, onOver: (flow: SentFlow) => void) {
+    this.context = context
     this.order = order
     this.flow = flow
     this.onOver = onOver
-    this.startUs = place.clock.nowUs()
+    this.startUs = context.clock.nowUs()
     this.lateUs = this.startUs - order.beginUs - flow.startUs
-    this.pacer = place.clock.alarm(() => this.send())
+    this.pacer = context.clock.alarm(() => this.send())
   }
 
   /** @throws Error if the network refuses the flow */

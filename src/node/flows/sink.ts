@@ -11,11 +11,11 @@ import { StreamSink } from './stream-sink.ts'
  * @throws Error if the port is in use
  */
 export function openFlowSink(
-  place: FlowContext,
+  context: FlowContext,
   order: SinkOrder,
   onFlow: (flow: ReceivedFlow) => void,
   lent: BulkListener | null = null,
 ): Promise<OpenSink> {
-  if (order.settings.transport === 'udp') return new DatagramSink(place, order, onFlow).listen()
-  return new StreamSink(place, order, onFlow).listen(lent)
+  if (order.settings.transport === 'udp') return new DatagramSink(context, order, onFlow).listen()
+  return new StreamSink(context, order, onFlow).listen(lent)
 }

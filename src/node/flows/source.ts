@@ -2,9 +2,9 @@
 
 import { connectionSettings, type FlowAlarm, type FlowContext } from './context.ts'
 import { DatagramSender } from './datagram-sender.ts'
-import { KeptConnections } from './kept-connections.ts'
-import { KeptSender } from './kept-sender.ts'
 import type { OpenSource, PlannedFlow, SentFlow, SourceGate, SourceOrder } from './orders.ts'
+import { PersistentConnections } from './persistent-connections.ts'
+import { PersistentSender } from './persistent-sender.ts'
 import { plannedFlows } from './schedule.ts'
 import type { FlowSender } from './sender.ts'
 import { fromSourcePort } from './source-ports.ts'
@@ -13,24 +13,24 @@ import { StreamSender } from './stream-sender.ts'
 export class FlowSource implements OpenSource {
   readonly done: Promise<void>
   readonly gate: SourceGate | undefined
-  private readonly place: FlowContext
+  private readonly context: FlowContext
   private order: SourceOrder
   private readonly onFlow: (flow: SentFlow) => void
   private readonly planned: Iterator<PlannedFlow, void>
   private readonly open = new Set<FlowSender>()
   /** By receiver. */
-  private readonly kept = new Map<number, KeptConnections>()
+  private readonly kept = new Map<number, PersistentConnections>()
   private readonly alarm: FlowAlarm
   private next: PlannedFlow | null = null
   private readonly completion = Promise.withResolvers<void>()
 
-  constructor(place: FlowContext, order: SourceOrder, onFlow: (flow: SentFlow) => void) {
-    this.place = place
+  constructor(context: FlowContext, order: SourceOrder, onFlow: (flow: SentFlow) => void) {
+    this.context = context
     this.order = order
     this.onFlow = onFlow
     this.done = this.completion.promise
     this.planned = plannedFlows(order.schedule)
-    this.alarm = place.clock.alarm(() => this.startDue())
+    this.alarm = context.clock.alarm(() => this.startDue())
     this.takeNext()
     if (order.connections === undefined) this.waitForNext()
     else this.gate = this.connect(order.connections)
@@ -38,7 +38,7 @@ export class FlowSource implements OpenSource {
 
   private connect(count: number): SourceGate {
     const { schedule, sender, addresses, port, settings } = this.order
-    const { network, clock } = this.place
+    const { network, clock } = this.context
     for (const [pair, [from, to]] of schedule.pairs.entries()) {
       if (from !== sender || this.kept.has(to)) continue
       let opened = 0
@@ -46,7 +46,7 @@ export class FlowSource implements OpenSource {
         fromSourcePort(this.order, pair + schedule.pairs.length * opened++, localPort =>
           network.connect(addresses[to]!, port, connectionSettings(settings, true), localPort),
         )
-      this.kept.set(to, new KeptConnections(count, connect, clock))
+      this.kept.set(to, new PersistentConnections(count, connect, clock))
     }
     return {
       connected: async () => void (await Promise.all([...this.kept.values()].map(kept => kept.connected))),
@@ -68,9 +68,9 @@ export class FlowSource implements OpenSource {
   }
 
   private startDue(): void {
-    const { place, order } = this
+    const { context, order } = this
     const Sender = order.settings.transport === 'udp' ? DatagramSender : StreamSender
-    while (this.next !== null && order.beginUs + this.next.startUs <= place.clock.nowUs()) {
+    while (this.next !== null && order.beginUs + this.next.startUs <= context.clock.nowUs()) {
       const onOver = (flow: SentFlow): void => {
         this.open.delete(sender)
         this.onFlow(flow)
@@ -78,8 +78,8 @@ export class FlowSource implements OpenSource {
       }
       const kept = this.kept.get(this.next.receiver)
       const sender: FlowSender = kept
-        ? new KeptSender(kept, place, order, this.next, onOver)
-        : new Sender(place, order, this.next, onOver)
+        ? new PersistentSender(kept, context, order, this.next, onOver)
+        : new Sender(context, order, this.next, onOver)
       this.open.add(sender)
       this.takeNext()
       sender.start()

@@ -47,7 +47,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
   const clock = stackClock(runtime, nowUs)
   const names = connectionNamesOf(runtime)
   const nameConnection = names.set.bind(names)
-  const place = { clock, nameConnection, datagramPorts: portsOfStacks.getOrInsert(runtime, new Map()) }
+  const context = { clock, nameConnection, datagramPorts: portsOfStacks.getOrInsert(runtime, new Map()) }
   const networkOf = ({ transport }: FlowSettings) =>
     new TcpNetwork(
       runtime,
@@ -81,7 +81,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
       // Precise timers cost CPU time, which flows that only fill a path should not pay.
       const precise = Number(settings.transport === 'udp' || schedule.sizes !== null || schedule.gapUs > 0)
       runtime.timers.precise += precise
-      return bound(new FlowSource({ network, ...place }, order, onFlow), () => {
+      return bound(new FlowSource({ network, ...context }, order, onFlow), () => {
         runtime.timers.precise -= precise
         network.close()
       })
@@ -96,7 +96,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
         lent?.close()
         network.close()
       }
-      const sink = await openFlowSink({ network, ...place }, order, onFlow, lent).catch(error => {
+      const sink = await openFlowSink({ network, ...context }, order, onFlow, lent).catch(error => {
         release()
         throw error
       })

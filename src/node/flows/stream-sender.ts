@@ -40,7 +40,7 @@ export class StreamSender extends FlowSender {
 
   protected open(address: string): void {
     const { port, settings, schedule, beginUs } = this.order
-    const { network, clock } = this.place
+    const { network, clock } = this.context
     const hasSize = this.flow.bytes !== null
     const connection = fromSourcePort(this.order, this.flow.id, localPort =>
       network.connect(address, port, connectionSettings(settings, hasSize), localPort),
@@ -59,17 +59,17 @@ export class StreamSender extends FlowSender {
   }
 
   protected use(connection: BulkConnection): void {
-    const { place, order, flow } = this
+    const { context, order, flow } = this
     this.connection = connection
-    nameFlow(place, order, flow.id, [connection.local.port, order.addresses[flow.receiver]!, order.port])
+    nameFlow(context, order, flow.id, [connection.local.port, order.addresses[flow.receiver]!, order.port])
   }
 
   protected connected(): void {
-    const nowUs = this.place.clock.nowUs()
+    const nowUs = this.context.clock.nowUs()
     const warmUs = this.order.beginUs + this.order.settings.warmupUs
     const { bytes } = this.flow
     if (bytes === null || (bytes >= LONG_FLOW_BYTES && this.startUs >= warmUs))
-      this.samples = new SenderSamples(this.connection!, this.place.clock, Math.max(nowUs, warmUs))
+      this.samples = new SenderSamples(this.connection!, this.context.clock, Math.max(nowUs, warmUs))
     this.isConnected = true
     this.dueUs += nowUs
     if (this.hasCap && this.bitsPerSecond > 0)
@@ -89,7 +89,7 @@ export class StreamSender extends FlowSender {
   }
 
   private closed(error: Error | null): void {
-    const isDone = this.flow.bytes === null ? this.place.clock.nowUs() >= this.endUs : error === null
+    const isDone = this.flow.bytes === null ? this.context.clock.nowUs() >= this.endUs : error === null
     if (isDone && this.isConnected) this.end(true)
     else this.end(false, error?.message ?? 'the receiver closed the connection')
   }
@@ -97,7 +97,7 @@ export class StreamSender extends FlowSender {
   protected sendDue(): void {
     const { connection, bitsPerSecond } = this
     if (connection === null) return
-    const { network, clock } = this.place
+    const { network, clock } = this.context
     const all = this.flow.bytes ?? Number.POSITIVE_INFINITY
     const paced = this.hasCap ? 0 : Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND)
     const most = Math.min(network.blockBytes, paced || network.blockBytes)

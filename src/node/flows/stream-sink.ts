@@ -38,7 +38,7 @@ interface Arriving {
 
 export class StreamSink implements OpenSink {
   readonly done: Promise<void>
-  private readonly place: FlowContext
+  private readonly context: FlowContext
   private readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly open = new Set<Arriving>()
@@ -50,8 +50,8 @@ export class StreamSink implements OpenSink {
   private waiting: { readonly expected: number; readonly alarm: FlowAlarm; readonly end: () => void } | null =
     null
 
-  constructor(place: FlowContext, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
-    this.place = place
+  constructor(context: FlowContext, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
+    this.context = context
     this.order = order
     this.onFlow = onFlow
     this.done = this.completion.promise
@@ -60,9 +60,9 @@ export class StreamSink implements OpenSink {
   async listen(lent: BulkListener | null): Promise<this> {
     const { port, settings, forUs } = this.order
     const wanted = connectionSettings(settings, forUs === null)
-    this.listener = lent ?? (await this.place.network.listen(port, undefined, wanted))
+    this.listener = lent ?? (await this.context.network.listen(port, undefined, wanted))
     this.listener.onConnection = connection => {
-      this.place.network.apply(connection, wanted)
+      this.context.network.apply(connection, wanted)
       this.accept(connection)
     }
     const { beginUs, totalFromUs = 0 } = this.order
@@ -77,7 +77,7 @@ export class StreamSink implements OpenSink {
   }
 
   private at(atUs: number, ring: () => void): void {
-    const alarm = this.place.clock.alarm(ring)
+    const alarm = this.context.clock.alarm(ring)
     this.alarms.push(alarm)
     alarm.set(atUs)
   }
@@ -91,7 +91,7 @@ export class StreamSink implements OpenSink {
 
   private accept(connection: BulkConnection): void {
     const { beginUs, forUs, settings } = this.order
-    const nowUs = this.place.clock.nowUs()
+    const nowUs = this.context.clock.nowUs()
     const isShifted = forUs !== null && settings.countsFromHandshake
     const flow: Arriving = {
       connection,
@@ -113,7 +113,7 @@ export class StreamSink implements OpenSink {
 
   private read(flow: Arriving): void {
     const { connection, header } = flow
-    const nowUs = this.place.clock.nowUs()
+    const nowUs = this.context.clock.nowUs()
     let bytes = 0
     if (flow.id < 0) {
       if (flow.all === 0) flow.firstUs = nowUs
@@ -123,7 +123,7 @@ export class StreamSink implements OpenSink {
         flow.size = streamSizeOf(new DataView(header.buffer))
         if (flow.id < 0) return this.refuse(flow)
         const { address, port } = connection.remote
-        nameFlow(this.place, this.order, flow.id, [this.order.port, address, port])
+        nameFlow(this.context, this.order, flow.id, [this.order.port, address, port])
       }
     }
     if (flow.id >= 0) bytes += connection.drain()
@@ -145,7 +145,7 @@ export class StreamSink implements OpenSink {
 
   private end(flow: Arriving, isWhole: boolean): void {
     if (!this.open.delete(flow)) return
-    if (this.place.clock.nowUs() >= flow.toUs) this.countHeld(flow)
+    if (this.context.clock.nowUs() >= flow.toUs) this.countHeld(flow)
     const isLong = flow.id >= 0 && (flow.size === 0 || flow.size >= LONG_FLOW_BYTES)
     const buffer = (isLong && flow.connection.bufferMax?.('receive')) || undefined
     if (!isWhole) flow.connection.abort()
@@ -172,7 +172,7 @@ export class StreamSink implements OpenSink {
   /** The counterpart of {@link leaveOutHeld}: at a flow's end, the data behind a gap has arrived in time. */
   private countHeld(flow: Arriving): void {
     if (flow.isCounted) return
-    const nowUs = this.place.clock.nowUs()
+    const nowUs = this.context.clock.nowUs()
     const held = flow.connection.outOfOrderBytes?.() ?? 0
     const isInTotal = Math.min(nowUs, flow.toUs) > (this.order.totalFromUs ?? 0)
     flow.withHeld = Math.max(flow.withHeld, flow.counted + held)
@@ -184,7 +184,7 @@ export class StreamSink implements OpenSink {
   async drain(expected: number): Promise<void> {
     if (!this.order.settings.countsFromHandshake || this.reported >= expected || this.listener === null)
       return
-    const { clock } = this.place
+    const { clock } = this.context
     const ends = [...this.open].map(({ toUs }) => toUs)
     await new Promise<void>(end => {
       this.waiting = { expected, end, alarm: clock.alarm(end) }

@@ -67,7 +67,7 @@ export class DeadNode {
     for (const [link, fd] of this.devices.entries())
       this.ports.set(
         link,
-        io.watch(fd, () => this.look(link)),
+        io.watch(fd, () => this.poll(link)),
       )
     for (const link of this.ports.keys()) this.read(link)
     this.claims = descriptors.slice(plan.links.length).map(fd => io.watch(fd, () => this.asked(fd)))
@@ -97,7 +97,7 @@ export class DeadNode {
     if (!this.io.read(this.ports.get(link)!, this.plan.links[link]!, input)) this.close(link)
   }
 
-  private look(link: number): void {
+  private poll(link: number): void {
     this.read(link)
     this.advance()
   }

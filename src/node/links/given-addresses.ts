@@ -8,8 +8,8 @@ import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts
 import type { Network } from '../network/network.ts'
 
 /** Time in ms that a starting node waits for those addresses before continuing without them. */
-const PATIENCE_MS = 10_000
-const LOOK_MS = 10
+const TIMEOUT_MS = 10_000
+const POLL_MS = 10
 
 /** Whether a link gets addresses by DHCP or SLAAC. */
 export const isGiven = (link: LinkConfig): boolean =>
@@ -44,16 +44,16 @@ export function givenAddresses(
     })
   }
   return new Promise(resolve => {
-    const end = after(runtime.clock.now(), milliseconds(PATIENCE_MS))
+    const end = after(runtime.clock.now(), milliseconds(TIMEOUT_MS))
     // Keep the program running, since nothing else does yet.
     runtime.keepalive?.ref()
-    const look = new Timer(now => {
+    const poll = new Timer(now => {
       const left = missing()
-      if (left.length > 0 && now < end) return runtime.timers.arm(look, after(now, milliseconds(LOOK_MS)))
+      if (left.length > 0 && now < end) return runtime.timers.arm(poll, after(now, milliseconds(POLL_MS)))
       for (const text of left) runtime.event('warn', 'node.no-address', text)
       runtime.keepalive?.unref()
       resolve()
     })
-    runtime.timers.arm(look, runtime.clock.now())
+    runtime.timers.arm(poll, runtime.clock.now())
   })
 }

@@ -183,14 +183,14 @@ export function takenAddresses(control: LinkControl, device: string, config: Dev
   return prefixesOf(config.addresses).flatMap(({ address }) => {
     const ours = own.find(prefix => prefixContains(prefix, address))
     if (ours === undefined) return []
-    const rival = others.find(({ prefix: text }) => {
+    const conflict = others.find(({ prefix: text }) => {
       const prefix = parsePrefix(text)
       return prefix !== null && prefix.length >= ours.length && prefixContains(prefix, address)
     })
-    if (rival === undefined) return []
-    const name = control.list().find(link => link.index === rival.link)?.name ?? 'another interface'
+    if (conflict === undefined) return []
+    const name = control.list().find(link => link.index === conflict.link)?.name ?? 'another interface'
     return [
-      `${formatAddress(address)} is in the subnet of ${name} (${rival.prefix}) too, so the kernel sends its packets there: give ${device} another subnet`,
+      `${formatAddress(address)} is in the subnet of ${name} (${conflict.prefix}) too, so the kernel sends its packets there: give ${device} another subnet`,
     ]
   })
 }

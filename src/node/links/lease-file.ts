@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import * as v from 'valibot'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { Ether } from '../../stack/inet/ether/ether.ts'
-import type { AddressGiver } from '../../stack/inet/ether/link-configurer.ts'
+import type { AddressSource } from '../../stack/inet/ether/link-configurer.ts'
 import type { DhcpReply } from '../../stack/inet/wire/dhcp.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
@@ -35,7 +35,7 @@ const keptSchema = v.object({
 })
 
 /** The DHCP client on a link's stream, if it has one. */
-export const dhcpOf = (stream: Stream): AddressGiver | null =>
+export const dhcpOf = (stream: Stream): AddressSource | null =>
   stream.instances().flatMap(({ queue: { state } }) => (state instanceof Ether && state.dhcp) || [])[0] ??
   null
 

@@ -8,7 +8,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { thrownMessage } from '../../stack/base/user-code.ts'
 import { recordFailure, reportCloseFault, traceOf } from '../../stack/checks/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
-import { errorLocators, placeOfError } from '../../stack/checks/open-error.ts'
+import { errorLocators, locationOfError } from '../../stack/checks/open-error.ts'
 import { setDriver } from '../../stack/checks/replace.ts'
 import { hostTunnels } from '../../stack/inet/tunnel/tunnels.ts'
 import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
@@ -168,7 +168,7 @@ class OwnLink implements HostedDriver {
   private fail(error: unknown): void {
     const { runtime, name } = this.stream
     const module = this.info.name
-    const [reason, place] = [thrownMessage(error), placeOfError(this.info, error)]
+    const [reason, place] = [thrownMessage(error), locationOfError(this.info, error)]
     recordFailure(
       runtime,
       { kind: 'driver', module, stream: name, reason, place, source: this },

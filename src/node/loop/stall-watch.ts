@@ -19,13 +19,13 @@ let briskUntilMs = 0
 
 const activeMs = (): number => performance.eventLoopUtilization().active
 
-function look(): void {
+function poll(): void {
   clearTimeout(timer)
   const nowMs = performance.now()
   const ms = nowMs >= briskUntilMs && activeMs() - workedMs < WORK_MS ? IDLE_MS : BUSY_MS
-  for (const tell of watches) tell(Math.max(0, nowMs - dueMs))
+  for (const notify of watches) notify(Math.max(0, nowMs - dueMs))
   dueMs = nowMs + ms
-  if (watches.size > 0) timer = setTimeout(look, ms).unref()
+  if (watches.size > 0) timer = setTimeout(poll, ms).unref()
   workedMs = activeMs()
 }
 
@@ -53,16 +53,16 @@ export class StallWatch {
     this.thread = thread
     this.sinceMs = sinceMs
     briskUntilMs = this.startMs + STALL_MS / STALL_SHARE
-    look()
+    poll()
     watches.add(this.take)
-    look()
+    poll()
     thread.deviations.probes.add(this.probe)
   }
 
   /** Ends the watch. Its findings stay in the verdict. Idempotent. */
   stop(): void {
     if (!watches.has(this.take)) return
-    look()
+    poll()
     watches.delete(this.take)
     const toleratedMs = Math.max(SHORT_STALL_MS, STALL_SHARE * (performance.now() - this.startMs))
     if (this.longestMs < STALL_MS && this.longestMs >= toleratedMs) this.pending++
@@ -87,7 +87,7 @@ export class StallWatch {
   private readonly probe: VerdictProbe = () => {
     if (watches.has(this.take)) {
       // After a stall, a request may come before the timer.
-      if (performance.now() > dueMs) look()
+      if (performance.now() > dueMs) poll()
       this.report()
     }
     return { stalls: [{ place: this.thread.place, sinceMs: this.sinceMs, longestMs: this.longestMs }] }

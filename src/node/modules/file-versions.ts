@@ -137,10 +137,10 @@ function renamedIn(root: string, files: Files, main: string | undefined): Map<st
 }
 
 /** By real path. Nodes that start together wait for the same answer. */
-const firstLooks = new Map<string, Promise<void>>()
+const firstChecks = new Map<string, Promise<void>>()
 
 /** Counts a file as edited if the program may have imported an earlier text of it. */
-async function lookFirst(real: string): Promise<void> {
+async function checkFirst(real: string): Promise<void> {
   // A file that is moved into place keeps its modification time.
   const isRewritten = (statSync(real, { throwIfNoEntry: false })?.ctimeMs ?? 0) >= startedMs()
   if (!(await wasImported(real))) return
@@ -162,8 +162,8 @@ export async function importCurrent(
   for (const [file, state] of files) firstStates.getOrInsert(file, state)
   // The program's main file may be waiting for this very import, at its top level.
   if (real === main) heldByProgram.add(real)
-  else if (isNew && !renamedIn(real, files, main).has(real)) firstLooks.set(real, lookFirst(real))
-  await firstLooks.get(real)
+  else if (isNew && !renamedIn(real, files, main).has(real)) firstChecks.set(real, checkFirst(real))
+  await firstChecks.get(real)
   const renamed = renamedIn(real, files, main)
   for (const [file, url] of renamed) {
     // Node keeps CommonJS by its path, whatever the query.

@@ -3,7 +3,7 @@
 import { realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { fileFrames, lineInFile, placeOfFrame, stackOf } from '../../stack/base/stack-trace.ts'
+import { fileFrames, lineInFile, locationOfFrame, stackOf } from '../../stack/base/stack-trace.ts'
 import { admit, exportsOf, isModuleInfo } from '../../stack/checks/declaration.ts'
 import { errorLocators } from '../../stack/checks/open-error.ts'
 import { monitorStalls } from '../../stack/host/process/own-process.ts'
@@ -222,5 +222,5 @@ function placeOf(error: unknown, path: string, real: string): string {
   const line = lineInFile(stackOf(error), real)
   if (line !== null) return `${path}:${line}`
   const [inner] = filesOf(error).users
-  return placeOfFrame(fileFrames(stackOf(error)).find(({ file }) => file === inner)) ?? path
+  return locationOfFrame(fileFrames(stackOf(error)).find(({ file }) => file === inner)) ?? path
 }

@@ -34,8 +34,8 @@ export function findModuleFile(name: string, directory: string): string | null {
   if (stat?.isDirectory() === true && isModulePath(name) && isPackage(path)) return entryOf(path)
   const [, owner, part = ''] = PACKAGE.exec(name) ?? []
   if (owner === undefined) return null
-  const places = createRequire(join(resolve(directory), 'index.js')).resolve.paths(owner) ?? []
-  const folder = places.map(place => join(place, owner)).find(isPackage)
+  const directories = createRequire(join(resolve(directory), 'index.js')).resolve.paths(owner) ?? []
+  const folder = directories.map(directory => join(directory, owner)).find(isPackage)
   return folder === undefined ? null : entryOf(folder, part)
 }
 

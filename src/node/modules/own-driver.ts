@@ -66,15 +66,15 @@ export function claimOf(
 
 /** @param others - the claims of the other links on that lower link @throws StackError `ERR_BAD_CONFIG` */
 export function checkClaim(lower: string, { driver, key }: LowerClaim, others: readonly LowerClaim[]): void {
-  const rival = others.find(
+  const conflict = others.find(
     one => key === null || one.key === null || (one.driver === driver && one.key === key),
   )
-  if (rival === undefined) return
+  if (conflict === undefined) return
   throw new StackError(
     'ERR_BAD_CONFIG',
-    key === null || rival.key === null
-      ? `${lower} is a lower link of ${rival.link} already; links share one only if their drivers have "key" and "keyOf"`
-      : `the key ${key} on ${lower} is taken by the link ${rival.link}: give each link its own`,
+    key === null || conflict.key === null
+      ? `${lower} is a lower link of ${conflict.link} already; links share one only if their drivers have "key" and "keyOf"`
+      : `the key ${key} on ${lower} is taken by the link ${conflict.link}: give each link its own`,
   )
 }
 

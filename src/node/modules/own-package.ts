@@ -13,8 +13,8 @@ const OURS = /^putnext(?:\/|$)/
 
 /** @param file - path or URL of the file that would import the package */
 export function findsPutnext(file: string): boolean {
-  const places = createRequire(file).resolve.paths('putnext') ?? []
-  return places.some(place => existsSync(join(place, 'putnext', 'package.json')))
+  const directories = createRequire(file).resolve.paths('putnext') ?? []
+  return directories.some(directory => existsSync(join(directory, 'putnext', 'package.json')))
 }
 
 const resolve: ResolveHookSync = (name, context, next) => {

@@ -34,6 +34,6 @@ export function directiveMistake(name: string): string | null {
   const text = readModuleSource(name) ?? ''
   const found = hasDirective(text) ? null : LOOK_ALIKE.exec(text)
   if (found === null) return null
-  const place = `${name}:${text.slice(0, found.index).split('\n').length}`
-  return `${place}: ${found[0].trim()} has no effect; write '${DIRECTIVE}' as the first statement, before the imports`
+  const location = `${name}:${text.slice(0, found.index).split('\n').length}`
+  return `${location}: ${found[0].trim()} has no effect; write '${DIRECTIVE}' as the first statement, before the imports`
 }

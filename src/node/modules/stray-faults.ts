@@ -16,7 +16,7 @@ import { kindOf } from '../../stack/checks/declaration.ts'
 import { isOutdated } from '../../stack/checks/fallen.ts'
 import { moduleFault } from '../../stack/checks/faults.ts'
 import type { ModuleSupervisor } from '../../stack/checks/module-supervisor.ts'
-import { placeOfError } from '../../stack/checks/open-error.ts'
+import { locationOfError } from '../../stack/checks/open-error.ts'
 import { MAIN_FILE } from '../../stack/host/package-path.ts'
 import { claimUncaught, isListening } from '../../stack/host/process/uncaught.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
@@ -212,7 +212,7 @@ function listFailures(files: readonly Loaded[], error: unknown): void {
       // Further errors usually follow from the fault that has removed the module.
       const isListed = failures.list().some(one => one.module === info.name && one.stream !== NO_STREAM)
       if (isListed || isOutdated(runtime, info as AnyModule)) continue
-      const cause = { reason: thrownMessage(error), place: placeOfError(info, error) }
+      const cause = { reason: thrownMessage(error), place: locationOfError(info, error) }
       listFailure(runtime, { kind: 'plain', module: info.name, stream: NO_STREAM, ...cause, source: info })
     }
 }
@@ -232,12 +232,12 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   if (last !== undefined && now - last < QUIET_US) return
   reportedAt.set(runtime, now)
   const names = [...new Set(files.flatMap(codeOf).map(({ name }) => name))]
-  const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
-  const place = placeOfError(files[0]?.modules[0] ?? {}, error)
+  const subject = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
+  const place = locationOfError(files[0]?.modules[0] ?? {}, error)
   const failure = { module: names.join(' or '), stream: NO_STREAM, reason: thrownMessage(error), place }
   recordFailure(
     runtime,
     { ...failure, kind: 'plain', source: null },
-    `${who} did not catch an error: ${traceOf(error)}`,
+    `${subject} did not catch an error: ${traceOf(error)}`,
   )
 }

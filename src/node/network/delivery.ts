@@ -5,7 +5,7 @@ import type { Machine } from '../../stack/machine/machine.ts'
 import { deliverBeforeExit } from '../../stack/socket/program-hold.ts'
 import type { Network } from './network.ts'
 
-const patienceOf = ({ clock }: Machine): LeaveDeadline => new LeaveDeadline(() => clock.now() / 1_000)
+const timeoutOf = ({ clock }: Machine): LeaveDeadline => new LeaveDeadline(() => clock.now() / 1_000)
 
 /**
  * Delays the exit of the process. Closed connections finish by themselves; open ones delay the exit as long as their
@@ -14,17 +14,17 @@ const patienceOf = ({ clock }: Machine): LeaveDeadline => new LeaveDeadline(() =
  */
 export function delayExit(network: Network, machine: Machine): () => void {
   if (!machine.keepsProgram) return () => {}
-  let patience: LeaveDeadline | null = null
+  let deadline: LeaveDeadline | null = null
   return deliverBeforeExit(() => {
     if (network.isDelivering?.()) return true
     const left = network.unacknowledged ?? 0
-    patience = left === 0 ? null : (patience ?? patienceOf(machine))
-    return patience?.waits(left) === true
+    deadline = left === 0 ? null : (deadline ?? timeoutOf(machine))
+    return deadline?.waits(left) === true
   })
 }
 
 /** Yields a pause as long as data is owed, and its amount keeps changing. */
 export function* pausesWhile(owes: () => number, machine: Machine): Generator<Promise<void>> {
-  for (const patience = patienceOf(machine); patience.waits(owes());)
+  for (const deadline = timeoutOf(machine); deadline.waits(owes());)
     yield new Promise(resolve => void machine.setAlarm(after(machine.clock.now(), milliseconds(1)), resolve))
 }

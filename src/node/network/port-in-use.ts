@@ -1,6 +1,6 @@
 /** The error for a port in use, worded the same by every command that listens. */
 import { StackError } from '../../stack/base/errors.ts'
-import { type ServicesConfig, servicePlaces } from '../config/services.ts'
+import { type ServicesConfig, serviceEndpoints } from '../config/services.ts'
 import type { Features } from '../features.ts'
 
 /**
@@ -15,8 +15,8 @@ export function portInUse(
   services: ServicesConfig,
 ): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_ADDR_IN_USE') return error
-  const own = servicePlaces(features, services).find(
-    place => place.protocol === protocol && place.port === port,
+  const own = serviceEndpoints(features, services).find(
+    endpoint => endpoint.protocol === protocol && endpoint.port === port,
   )
   const holder = own === undefined ? '' : `the node's own service ${own.service} has it: `
   return new StackError(error.code, `${protocol.toUpperCase()} port ${port} is in use on this node`, {

@@ -325,7 +325,7 @@ interface Asker {
  * A temporary module that sends one request and catches its reply. It is needed because a linked stream has no head to
  * send from, and the multiplexor above does not expect the reply.
  */
-function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
+function requesterModule(asker: Asker, id: number): ModuleInfo<Asker> {
   return builtIn({
     name: 'asker',
     onFault: 'remove',
@@ -387,7 +387,7 @@ export async function requestOf(
     const error = new StackError('ERR_TIMED_OUT', `no module answered the request "${command}"`)
     asker.answer({ error, value: null })
   })
-  const info = askerModule(asker, id)
+  const info = requesterModule(asker, id)
   target.push(info)
   const own = target.instances().find(({ queue }) => queue.info === info)!.queue
   runtime.timers.arm(late, after(runtime.clock.now(), milliseconds(IOCTL_TIMEOUT_MS)))

@@ -1,15 +1,15 @@
 import { Duplex } from 'node:stream'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { Entrance } from './entrance.ts'
-import { CLEAR_WAY, type PortWay } from './port-faults.ts'
+import { CLEAR_DIRECTION, type PortDirection } from './port-faults.ts'
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] }))
 afterEach(() => void vi.useRealTimers())
 
 const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms)
 
-function connection(first: Partial<PortWay>) {
-  const way = { ...CLEAR_WAY, ...first }
+function connection(first: Partial<PortDirection>) {
+  const way = { ...CLEAR_DIRECTION, ...first }
   const entrance = new Entrance(() => ({ in: way, out: way }))
   const client = new Duplex({ read() {}, write: (_data, _encoding, done) => done() })
   const seen = { hasArrived: false, bytes: 0, end: '' }

@@ -5,7 +5,7 @@
 import { randomInt } from 'node:crypto'
 import { Duplex } from 'node:stream'
 import { relay } from '../../stack/socket/relay.ts'
-import { PORT_FAULTS_VARIABLE, type PortFaults, type PortWay, readPortFaults } from './port-faults.ts'
+import { PORT_FAULTS_VARIABLE, type PortDirection, type PortFaults, readPortFaults } from './port-faults.ts'
 
 /** Most bytes that are on their way in one direction of a connection, or of all datagrams. */
 const WINDOW_BYTES = 1 << 20
@@ -52,7 +52,7 @@ class Line {
     return this.bytes >= WINDOW_BYTES
   }
 
-  add(bytes: number, deliver: () => void, { delayMs, jitterMs }: PortWay): void {
+  add(bytes: number, deliver: () => void, { delayMs, jitterMs }: PortDirection): void {
     const dueMs = performance.now() + delayMs + (jitterMs && jitterMs * (2 * chance() - 1))
     this.items.push({ bytes: bytes + ITEM_BYTES, deliver, dueMs, isCharged: false })
     this.bytes += bytes + ITEM_BYTES
@@ -125,8 +125,8 @@ class End extends Duplex {
     const way = faults[this.direction]
     const step = (way.loss > 0 && way.loss < 1) || way.bitsPerSecond > 0 ? SEGMENT_BYTES : data.length
     for (let at = 0; at < data.length; at += step) {
-      const piece = data.subarray(at, at + step)
-      this.line.add(piece.length, () => this.other.receive(piece), way)
+      const chunk = data.subarray(at, at + step)
+      this.line.add(chunk.length, () => this.other.receive(chunk), way)
     }
     this.line.onRoom = done
     this.line.run(faults)

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs'
 export const PORT_FAULTS_VARIABLE = 'PUTNEXT_LAB_PORT_FAULTS'
 
 /** The faults of one direction. */
-export interface PortWay {
+export interface PortDirection {
   /** Share of the packets that are lost, from 0 to 1. */
   readonly loss: number
   readonly delayMs: number
@@ -15,10 +15,10 @@ export interface PortWay {
 }
 
 /** `in` leads from the client to the node. */
-export type PortFaults = Readonly<Record<'in' | 'out', PortWay>>
+export type PortFaults = Readonly<Record<'in' | 'out', PortDirection>>
 
-export const CLEAR_WAY: PortWay = { loss: 0, delayMs: 0, jitterMs: 0, bitsPerSecond: 0 }
-const NO_FAULTS: PortFaults = { in: CLEAR_WAY, out: CLEAR_WAY }
+export const CLEAR_DIRECTION: PortDirection = { loss: 0, delayMs: 0, jitterMs: 0, bitsPerSecond: 0 }
+const NO_FAULTS: PortFaults = { in: CLEAR_DIRECTION, out: CLEAR_DIRECTION }
 
 /** Looks at the file on each call, so that a fault is in effect once the lab has written it. */
 export function readPortFaults(file: string | undefined, port: number): PortFaults {

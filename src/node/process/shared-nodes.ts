@@ -14,16 +14,21 @@ import { tuneCompiler } from '../loop/tune-v8.ts'
 import { codeOwners } from '../modules/code-owner.ts'
 import { blameOwner, followOwners } from './shared-code.ts'
 import { SharedConfigs } from './shared-config.ts'
-import { type LifeHome, NodeInProcess, type SharedLife, type SharedNodePlan } from './shared-life.ts'
+import {
+  type IncarnationHost,
+  NodeInProcess,
+  type SharedIncarnation,
+  type SharedNodePlan,
+} from './shared-incarnation.ts'
 import { LOAD_CHECK_MS, SharedLoad } from './shared-load.ts'
 import { SharedSlabs } from './shared-slabs.ts'
 
-export type { SharedLife, SharedNodePlan }
+export type { SharedIncarnation, SharedNodePlan }
 
 /** An error that nothing catches ends the process, from the constructor until {@link close}, unless it is a module's. */
 export class SharedNodes {
   private readonly lives = new Set<NodeInProcess>()
-  private readonly home: LifeHome
+  private readonly home: IncarnationHost
   private readonly load: SharedLoad
   private readonly faults = new Uncaught(blameOwner)
   /** Also keeps the process alive; null without nodes. */
@@ -61,17 +66,17 @@ export class SharedNodes {
   }
 
   /** Starts a node. A failure goes to its log, and ends its life. */
-  start(node: SharedNodePlan): SharedLife {
-    const life = new NodeInProcess(node, this.home)
-    this.lives.add(life)
+  start(node: SharedNodePlan): SharedIncarnation {
+    const incarnation = new NodeInProcess(node, this.home)
+    this.lives.add(incarnation)
     this.timer ??= setInterval(() => this.checkLoad(), LOAD_CHECK_MS)
-    void life.ended.then(() => {
-      this.lives.delete(life)
+    void incarnation.ended.then(() => {
+      this.lives.delete(incarnation)
       if (this.lives.size > 0) return
       clearInterval(this.timer!)
       this.timer = null
     })
-    return life
+    return incarnation
   }
 
   /**
@@ -80,9 +85,9 @@ export class SharedNodes {
    */
   async close(keepDevices = false): Promise<void> {
     const lives = [...this.lives]
-    for (const life of lives)
-      if (keepDevices) life.endWithNamespace()
-      else life.end('stop')
+    for (const incarnation of lives)
+      if (keepDevices) incarnation.endWithNamespace()
+      else incarnation.end('stop')
     await Promise.all(lives.map(({ ended }) => ended))
     this.faults.forget()
   }
@@ -98,7 +103,7 @@ export class SharedNodes {
   }
 
   private logToAll(line: string): void {
-    for (const life of this.lives) life.log(line)
+    for (const incarnation of this.lives) incarnation.log(line)
   }
 
   /** The error may have left variables of the process in any state, so no node can go on. */

@@ -7,7 +7,7 @@ import {
   PCAPNG_SECTION,
   statisticsBlock,
 } from '../../stack/module/capture/pcapng.ts'
-import { blocksOf, type CapturePiece } from './capture-source.ts'
+import { blocksOf, type CaptureChunk } from './capture-source.ts'
 
 /** Positions in a packet's block. */
 const TIME_AT = 12
@@ -18,7 +18,7 @@ const PARTED_US = 1_000_000
 /** One processor's answer. Every packet of its later answers is younger than `nowUs`. */
 export interface CaptureAnswer {
   readonly nowUs: number
-  readonly piece: CapturePiece | null
+  readonly piece: CaptureChunk | null
 }
 
 export class CaptureMerge {
@@ -27,11 +27,11 @@ export class CaptureMerge {
   private readonly startUs: number
   /** Time of day minus the runtime's clock. */
   private offsetUs: number
-  private limits: CapturePiece['limits'] | null = null
+  private limits: CaptureChunk['limits'] | null = null
   private readonly headers = new Set([PCAPNG_SECTION, PCAPNG_INTERFACE])
   private waiting: { readonly timeUs: number; readonly block: Buffer }[] = []
   /** The last counts of each processor. */
-  private readonly counts = new Map<number, Pick<CapturePiece, 'seen' | 'notRecorded'>>()
+  private readonly counts = new Map<number, Pick<CaptureChunk, 'seen' | 'notRecorded'>>()
 
   constructor(sink: CaptureSink, nowUs: number, sinceUs = nowUs) {
     this.sink = sink

@@ -6,7 +6,7 @@ import { PCAPNG_PACKET } from '../../stack/module/capture/pcapng.ts'
 const WAITING_BYTES_MAX = 32 * 1024 * 1024
 
 /** The blocks that a source has recorded since it was last asked. */
-export interface CapturePiece {
+export interface CaptureChunk {
   /** Whole blocks of pcapng, with times of the runtime's clock. */
   readonly chunks: readonly Uint8Array[]
   readonly limits: MergedCapture['options']
@@ -59,7 +59,7 @@ export class CaptureSource implements CaptureSink {
   }
 
   /** @returns null if no module has begun to record */
-  take(stops: boolean): CapturePiece | null {
+  take(stops: boolean): CaptureChunk | null {
     const { capture } = this
     if (capture === null) return null
     this.isAnnounced = true

@@ -8,7 +8,7 @@ import type { EventTap, TapOptions } from '../watch/event-tap.ts'
 import { hostNowUs } from '../watch/host-clock.ts'
 import type { LinkCounts } from '../watch/link-meter.ts'
 import type { OtherProbes } from '../watch/node-watch.ts'
-import { type PlumbingLook, SEARCHED_STREAMS } from '../watch/plumbing-look.ts'
+import { type PlumbingSnapshot, SEARCHED_STREAMS } from '../watch/plumbing-snapshot.ts'
 import { type ProbeReading, StackProbe } from '../watch/stack-probe.ts'
 import { asJson, endsWithin, isCommon, type NodeShare } from './node-share.ts'
 import { uniteStreams } from './unite.ts'
@@ -22,16 +22,16 @@ interface WatchStart extends Omit<TapOptions, 'nowUs' | 'promptSink'> {
   readonly offsetUs: number
 }
 
-type SharedLook = PlumbingLook & { readonly common: readonly string[] }
+type SharedSnapshot = PlumbingSnapshot & { readonly common: readonly string[] }
 
 const OPEN = processorTask<WatchStart>('watch.open')
 const READ = processorTask<number, ProbeReading>('watch.read')
-const LOOK = processorTask<undefined, SharedLook>('watch.look')
+const LOOK = processorTask<undefined, SharedSnapshot>('watch.look')
 const CLOSE = processorTask<number>('watch.close')
 
-function withCommon({ node, links }: NodeShare, look: PlumbingLook): SharedLook {
+function withCommon({ node, links }: NodeShare, snapshot: PlumbingSnapshot): SharedSnapshot {
   const common = node.runtime.streams.ends(SEARCHED_STREAMS).filter(isCommon)
-  return { ...look, common: [...links.keys(), ...common.map(({ name }) => name)] }
+  return { ...snapshot, common: [...links.keys(), ...common.map(({ name }) => name)] }
 }
 
 /** Sets up the part of a further processor. */
@@ -55,7 +55,7 @@ interface OtherProbe {
   readonly index: number
   counts: ProbeReading['counts']
   queues: ProbeReading['queues']
-  look: SharedLook | undefined
+  look: SharedSnapshot | undefined
   /** The tasks that it has not answered yet. It is not given the same again, so no calls pile up. */
   readonly pending: Set<object>
 }
@@ -106,14 +106,16 @@ export class JointWatch implements OtherProbes {
     return { us: own.us, events: all.slice(0, all.length - this.held.length), counts, queues }
   }
 
-  async look(own: PlumbingLook): Promise<PlumbingLook> {
+  async look(own: PlumbingSnapshot): Promise<PlumbingSnapshot> {
     const first = withCommon(this.share, own)
     await this.ask(LOOK, async other => {
       other.look = await this.share.processors.call(other.index, LOOK, undefined)
     })
     const all = [first, ...this.others.map(({ look }) => look)]
-    const united = uniteStreams(all.map(look => look && { views: look.streams, common: look.common }))
-    const known = all.filter(look => look !== undefined)
+    const united = uniteStreams(
+      all.map(snapshot => snapshot && { views: snapshot.streams, common: snapshot.common }),
+    )
+    const known = all.filter(snapshot => snapshot !== undefined)
     const open = known.reduce((sum, { streams, more }) => sum + streams.length + more, 0)
     return {
       streams: united as unknown as PlumbingStream[],

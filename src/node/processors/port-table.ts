@@ -119,9 +119,9 @@ export class PortTable implements PortClaims {
     if (ephemeral >= ONE_SOCKET && ephemeral % ONE_SOCKET !== this.processor)
       throw inUse(claim, wanted, ephemeral % ONE_SOCKET)
     const row = this.freeRow()
-    const place = protocol | open(wanted)
-    words.set([place, address, owner, this.processor, flags, ordinal], row)
-    Atomics.add(words, ROWS_AT + place, 1)
+    const slot = protocol | open(wanted)
+    words.set([slot, address, owner, this.processor, flags, ordinal], row)
+    Atomics.add(words, ROWS_AT + slot, 1)
     words[END] = Math.max(words[END]!, row + ROW_WORDS)
     return row
   }
@@ -146,11 +146,11 @@ export class PortTable implements PortClaims {
     return { ordinal, port: same === undefined ? 0 : words[same + PLACE]! & 0xffff }
   }
 
-  private rowsAt(place: number, address: number): number[] {
+  private rowsAt(slot: number, address: number): number[] {
     const { words } = this
     const overlaps = (its: number): boolean =>
       its === address || its === ANY_ADDRESS || address === ANY_ADDRESS
-    return this.rows(row => words[row + PLACE] === place && overlaps(words[row + ADDRESS]!))
+    return this.rows(row => words[row + PLACE] === slot && overlaps(words[row + ADDRESS]!))
   }
 
   private rows(matches: (row: number) => boolean): number[] {

@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { thrownMessage } from '../../stack/base/user-code.ts'
 import { noteCodeFailure } from '../../stack/checks/code-failure.ts'
-import { placeOfError } from '../../stack/checks/open-error.ts'
+import { locationOfError } from '../../stack/checks/open-error.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
@@ -224,7 +224,7 @@ export class RunningServices {
 
   private reportCloseFault({ name, hosted, running }: Started, error: unknown): void {
     const { runtime } = this.node
-    const [reason, place] = [thrownMessage(error), placeOfError(running, error)]
+    const [reason, place] = [thrownMessage(error), locationOfError(running, error)]
     if (hosted !== null)
       noteCodeFailure(runtime, { noun: 'service', module: hosted, stream: 'services', reason, place })
     runtime.event('error', `${name}.ended`, reason)

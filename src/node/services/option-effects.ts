@@ -70,7 +70,7 @@ const URL_PARAMETER = new RegExp(`([?&][\\w-]*${SECRET_WORD}=)([^\\s&#]+)`, 'gi'
 const isBelow = (path: TreePath, key: TreePath): boolean =>
   key.every((word, at) => word === '*' || word === path[at])
 
-const isSecretPlace = (features: Features, path: TreePath): boolean =>
+const isSecretPath = (features: Features, path: TreePath): boolean =>
   optionsOf(features, 'secret').some(key => isBelow(path, key)) ||
   optionsOf(features, 'commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
   optionsOf(features, 'foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
@@ -90,7 +90,7 @@ function textWithoutSecrets(
   path: TreePath,
   hide: (secret: string) => string,
 ): string {
-  if (PRIVATE_KEY.test(text) || isSecretPlace(features, asWritten(path))) return hide(text)
+  if (PRIVATE_KEY.test(text) || isSecretPath(features, asWritten(path))) return hide(text)
   const hidden = (_: string, before: string, secret: string): string => before + hide(secret)
   return text.replace(URL_PASSWORD, hidden).replace(URL_PARAMETER, hidden)
 }
@@ -107,7 +107,7 @@ export function withoutSecrets<T>(
   hide = (_: string) => '(secret)',
 ): T {
   if (typeof value === 'string') return textWithoutSecrets(features, value, path, hide) as T
-  if (typeof value === 'number' && isSecretPlace(features, asWritten(path)) && !isCount(path))
+  if (typeof value === 'number' && isSecretPath(features, asWritten(path)) && !isCount(path))
     return hide(`${value}`) as T
   const inner = (one: unknown, key: string | number) =>
     withoutSecrets(features, one, [...path, `${key}`], hide)

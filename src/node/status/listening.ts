@@ -1,7 +1,7 @@
 /** Names a node's open ports for its status. */
 
 import type { ListeningPort } from '../base/listening-port.ts'
-import { type ServicesConfig, servicePlaces } from '../config/services.ts'
+import { type ServicesConfig, serviceEndpoints } from '../config/services.ts'
 import type { Features } from '../features.ts'
 import { isWireguard, type NodeLink } from '../links/link.ts'
 
@@ -11,7 +11,7 @@ export function namedPorts(
   open: readonly ListeningPort[],
   services: ServicesConfig,
 ): ListeningPort[] {
-  const declared = [...servicePlaces(features, services), ...servicePlaces(features, services, true)]
+  const declared = [...serviceEndpoints(features, services), ...serviceEndpoints(features, services, true)]
   const named = open.map(one => {
     const same = declared.filter(({ port }) => port === one.port)
     const owner =

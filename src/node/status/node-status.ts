@@ -99,7 +99,7 @@ export const stackStatus = ({ runtime, network }: DescribedStack): StackStatus =
   network: network.describe(),
   ...withFailures(failedModulesOf(runtime)),
   verdict: runtime.deviations.read(),
-  listening: listeningPorts(runtime).map(({ state, callers, ...place }) => place),
+  listening: listeningPorts(runtime).map(({ state, callers, ...endpoint }) => endpoint),
 })
 
 export function nodeStatus(node: DescribedNode, version: string): NodeStatus {

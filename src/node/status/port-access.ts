@@ -86,13 +86,13 @@ function openPorts(stream: Stream): PortAccess[] {
   }
   if (kindOfStream(stream) !== 'listener') return []
   const own = ownProtocol(stream)
-  const place = {
+  const endpoint = {
     protocol: 'tcp',
     ...placeOf(stream, (stream.driverState as ListeningEnd).local),
     ...own,
   } as const
   const sealed = sealedListeners
     .get(stream)
-    ?.map((service): PortAccess => ({ ...open, ...place, service, state: 'sealed', callers: [] }))
-  return sealed ?? [{ ...open, ...place }]
+    ?.map((service): PortAccess => ({ ...open, ...endpoint, service, state: 'sealed', callers: [] }))
+  return sealed ?? [{ ...open, ...endpoint }]
 }

@@ -60,7 +60,7 @@ export function meanOf<Sample extends { readonly us: number }>(
 }
 
 /** @returns the full queues first, and among them the one that leaves the flow least room */
-export function queuesOnWay(
+export function queuesOnPath(
   queues: readonly RateQueueEntry[],
   delivery: Delivery,
   outline?: Outline,
@@ -89,7 +89,7 @@ export function queuesOnWay(
   const isHidden = !candidates.some(({ isSeen }) => isSeen)
   const isPassed = ({ link, isSeen, queue }: (typeof candidates)[number]): boolean =>
     isSeen ||
-    (link !== undefined && isOnlyWay(links, link, delivery)) ||
+    (link !== undefined && isOnlyPath(links, link, delivery)) ||
     (isHidden && queue.leastWaitUs <= delivery.rttUs)
   return candidates
     .filter(isPassed)
@@ -97,7 +97,7 @@ export function queuesOnWay(
     .sort(tightestFirst)
 }
 
-/** As {@link queuesOnWay}. A queue that has carried too little is on a path that the flow did not take. */
+/** As {@link queuesOnPath}. A queue that has carried too little is on a path that the flow did not take. */
 export function knownQueues(
   queues: readonly KnownQueue[],
   delivery: Delivery,
@@ -229,5 +229,5 @@ function leadsThere(
   return behind === undefined || link.ends.some(({ node }) => behind.has(node))
 }
 
-const isOnlyWay = (links: readonly OutlineLink[], link: OutlineLink, { from, to }: Delivery): boolean =>
+const isOnlyPath = (links: readonly OutlineLink[], link: OutlineLink, { from, to }: Delivery): boolean =>
   from !== undefined && to !== undefined && !reach(links, link, from).has(to)

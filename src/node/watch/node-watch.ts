@@ -5,7 +5,7 @@ import { pushableModules } from '../plumbing/plumbing.ts'
 import type { CountsEntry, EntrySink, FindingEntry, TimelineEntry } from './entries.ts'
 import type { EventTap, TapOptions } from './event-tap.ts'
 import type { LinkCounts } from './link-meter.ts'
-import type { PlumbingLook } from './plumbing-look.ts'
+import type { PlumbingSnapshot } from './plumbing-snapshot.ts'
 import { QueueReports } from './rate-queues.ts'
 import { type ProbedStack, type ProbeReading, StackProbe } from './stack-probe.ts'
 
@@ -35,7 +35,7 @@ export const unsampledKey = (node: string): string => `unsampled ${node}`
 /** The probes of a node's further processors. Each method adds their results to that of the first, and never rejects. */
 export interface OtherProbes {
   read(own: ProbeReading): Promise<ProbeReading>
-  look(own: PlumbingLook): Promise<PlumbingLook>
+  look(own: PlumbingSnapshot): Promise<PlumbingSnapshot>
   close(): void
 }
 
@@ -157,10 +157,10 @@ export class NodeWatch {
     return [{ type: 'finding', us, text, isProblem: true, isWarning: true, key: unsampledKey(name) }]
   }
 
-  private passPlumbing(look: PlumbingLook): void {
+  private passPlumbing(snapshot: PlumbingSnapshot): void {
     const { name, runtime } = this.node
     const us = this.reportedUs
-    this.options.sink([{ type: 'plumbing', node: name, us, ...look, modules: pushableModules(runtime) }])
+    this.options.sink([{ type: 'plumbing', node: name, us, ...snapshot, modules: pushableModules(runtime) }])
   }
 }
 

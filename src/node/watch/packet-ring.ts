@@ -7,7 +7,7 @@ import { hideTickets } from './hide-tickets.ts'
 /** Bytes that are kept of each packet: enough for the timeline to name a message of Raft. */
 export const HEAD_BYTES = 240
 /** Most bytes of one copy. A longer one would create a view. */
-const PIECE_BYTES = 96
+const CHUNK_BYTES = 96
 
 export class PacketRing {
   count = 0
@@ -35,8 +35,8 @@ export class PacketRing {
       const have = bp.wptr - bp.rptr
       const wanted = Math.min(have, HEAD_BYTES - bytes)
       const to = slot * HEAD_BYTES + bytes
-      for (let done = 0; done < wanted; done += PIECE_BYTES) {
-        const part = Math.min(PIECE_BYTES, wanted - done)
+      for (let done = 0; done < wanted; done += CHUNK_BYTES) {
+        const part = Math.min(CHUNK_BYTES, wanted - done)
         copyBytes(this.copier, 'edge', this.heads, to + done, bp.bytes, bp.rptr + done, part)
       }
       bytes += have

@@ -90,7 +90,7 @@ export class QueueMeter {
 
   /** Bytes that the procedures of an instance have copied, by place. */
   copiedBy(read: AnyQueue): Record<string, number> {
-    const of = (q: AnyQueue, place: number): number => this.queues.get(q)?.copied[place] ?? 0
+    const of = (q: AnyQueue, position: number): number => this.queues.get(q)?.copied[position] ?? 0
     const names = Object.keys(this.copies)
     return nonZero(Object.fromEntries(names.map((name, at) => [name, of(read, at) + of(read.other, at)])))
   }

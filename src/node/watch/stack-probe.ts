@@ -13,7 +13,7 @@ import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import type { ConnectionEntry, EventEntry } from './entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'
-import { lookAtPlumbing, type PlumbingLook } from './plumbing-look.ts'
+import { lookAtPlumbing, type PlumbingSnapshot } from './plumbing-snapshot.ts'
 import { QueueMeter } from './queue-meter.ts'
 import { type RateQueue, rateQueuesOf } from './rate-queues.ts'
 
@@ -105,7 +105,7 @@ export class StackProbe implements StackWatcher {
   }
 
   /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each look, and estimates the rest. */
-  look(): PlumbingLook {
+  look(): PlumbingSnapshot {
     const { links } = this
     const { runtime } = this.stack
     this.lookedUs = runtime.clock.now()

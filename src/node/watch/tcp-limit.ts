@@ -7,7 +7,7 @@
 
 import type { TcpSample } from '../../stack/base/tcp-sample.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
-import { FULL, type KnownQueue, knownQueues, meanOf, type QueueLoad, queuesOnWay } from './bottleneck.ts'
+import { FULL, type KnownQueue, knownQueues, meanOf, type QueueLoad, queuesOnPath } from './bottleneck.ts'
 import type {
   ConnectionEntry,
   FaultEntry,
@@ -127,7 +127,7 @@ export function limitOf(evidence: LimitEvidence): TcpLimit {
     known: readonly KnownQueue[] | undefined,
   ): QueueLoad[] => {
     const delivery = { from: from[0]?.node, to: to[0]?.node, ports: portsOf(from[0], to[0]), bytes, rttUs }
-    return known ? knownQueues(known, delivery, outline) : queuesOnWay(during, delivery, outline)
+    return known ? knownQueues(known, delivery, outline) : queuesOnPath(during, delivery, outline)
   }
   const way = wayOf(sender, receiver, bytes, ways?.data)
   const [ackQueue] = wayOf(receiver, sender, 0, ways?.acks)

@@ -32,8 +32,8 @@ function pathOf(script: string): string {
 }
 
 function frameOf(call: string): TraceFrame {
-  const [, name = '', place = call] = call.startsWith('eval at ') ? [] : (NAMED.exec(call) ?? [])
-  const [, script = '', line = 0, column = 0] = POSITION.exec(EVALUATED.exec(place)?.[1] ?? place) ?? []
+  const [, name = '', location = call] = call.startsWith('eval at ') ? [] : (NAMED.exec(call) ?? [])
+  const [, script = '', line = 0, column = 0] = POSITION.exec(EVALUATED.exec(location)?.[1] ?? location) ?? []
   return { name, file: pathOf(script), line: Number(line), column: Number(column) }
 }
 
@@ -52,7 +52,7 @@ export const fileFrames = (stack: string): TraceFrame[] =>
   traceFrames(stack).filter(({ file }) => file.startsWith('/'))
 
 /** @returns `FILE:LINE` */
-export const placeOfFrame = (frame: TraceFrame | undefined): string | null =>
+export const locationOfFrame = (frame: TraceFrame | undefined): string | null =>
   frame === undefined ? null : `${frame.file}:${frame.line}`
 
 /** The innermost line of a file in a trace, or in the heading that Node gives to a syntax error. */

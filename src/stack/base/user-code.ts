@@ -1,7 +1,7 @@
 /** Describes the mistakes of a user's connection module, protocol, congestion control or queue, with file and line. */
 
 import { sharedTable } from './shared-table.ts'
-import { fileFrames, placeOfFrame, stackOf } from './stack-trace.ts'
+import { fileFrames, locationOfFrame, stackOf } from './stack-trace.ts'
 
 /** The stack frame of the call that defined each of them. */
 const sites = sharedTable<object, string>('definitionSites')
@@ -52,14 +52,14 @@ export function resultError(definition: object, text: string): TypeError {
 }
 
 /** @returns the error's line in the definition's file, or else where it was thrown; null if neither is known */
-export function placeIn(definition: object, error: unknown): string | null {
+export function locationIn(definition: object, error: unknown): string | null {
   const [site] = fileFrames(sites.get(definition) ?? '')
   const frames = fileFrames(stackOf(error))
-  return placeOfFrame(frames.find(({ file }) => file === site?.file) ?? frames[0] ?? site)
+  return locationOfFrame(frames.find(({ file }) => file === site?.file) ?? frames[0] ?? site)
 }
 
-export const withPlace = (text: string, place: string | null): string =>
-  place === null ? text : `${text} (at ${place})`
+export const withLocation = (text: string, location: string | null): string =>
+  location === null ? text : `${text} (at ${location})`
 
 const isByte = (value: unknown): boolean => typeof value === 'number' && value === (value & 0xff)
 

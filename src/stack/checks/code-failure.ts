@@ -6,7 +6,7 @@ import type { Deviations } from '../streams/health/deviations.ts'
 import type { ModuleFailure, ModuleFailures } from '../streams/health/failures.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { KINDS, type KindName } from './kinds.ts'
-import { placeOfError } from './open-error.ts'
+import { locationOfError } from './open-error.ts'
 import { HookRunner } from './runner.ts'
 
 interface Recorder {
@@ -30,7 +30,7 @@ export const failureOf = ({ stream, info }: AnyQueue, error: unknown): CodeFailu
   module: info.name,
   stream: listedName(stream),
   reason: thrownMessage(error),
-  place: placeOfError(info, error),
+  place: locationOfError(info, error),
 })
 
 /** Modules of the three kinds that are pushed on streams can replace each other, so their failures have no noun. */
@@ -78,7 +78,7 @@ export function checkResult(
       module: info.name,
       stream,
       reason: thrownMessage(error),
-      place: placeOfError(info, error),
+      place: locationOfError(info, error),
     }
     recordFailure(runtime, { ...failure, kind: 'plain', source: null }, `${info.name}: ${traceOf(error)}`)
   }).check(hook, result)

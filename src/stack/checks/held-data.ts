@@ -22,10 +22,12 @@ function keptSize(mp: Mblk): number {
 }
 
 /** The message that a module is working on, if the module itself makes the change. It can still pass that one on. */
-function inHand(keeper: ModuleSupervisor | null): Mblk | null {
-  if (keeper === null || keeper.queue.stream.runtime.arena.running !== keeper) return null
-  const { latest } = keeper
-  return latest?.live && latest.keeper === keeper && !latest.queued && latest.type <= M_PROTO ? latest : null
+function inHand(supervisor: ModuleSupervisor | null): Mblk | null {
+  if (supervisor === null || supervisor.queue.stream.runtime.arena.running !== supervisor) return null
+  const { latest } = supervisor
+  return latest?.live && latest.keeper === supervisor && !latest.queued && latest.type <= M_PROTO
+    ? latest
+    : null
 }
 
 /** The part of a stream that a change must not lose. */

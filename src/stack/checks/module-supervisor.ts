@@ -99,21 +99,21 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
 
   /** The `entry` of an instance's queues: calls the put procedure. @param mp - consumed */
   static runPut(q: AnyQueue, mp: Mblk): void {
-    const keeper = q.keeper as ModuleSupervisor
-    const { arena } = keeper
+    const supervisor = q.keeper as ModuleSupervisor
+    const { arena } = supervisor
     const outer = arena.running
     let result: unknown
-    keeper.receive(q, mp)
-    arena.running = keeper
+    supervisor.receive(q, mp)
+    arena.running = supervisor
     lastPassed.mp = null
     try {
       result = q.put(q, mp)
     } catch (error) {
-      throw keeper.leaveWith(error, outer)
+      throw supervisor.leaveWith(error, outer)
     }
-    keeper.leave(outer)
-    if (mp.live === true && mp.keeper === keeper) q.stream.runtime.leaks.isNeeded = true
-    if (result !== undefined || keeper.violation !== null) keeper.review('put', result)
+    supervisor.leave(outer)
+    if (mp.live === true && mp.keeper === supervisor) q.stream.runtime.leaks.isNeeded = true
+    if (result !== undefined || supervisor.violation !== null) supervisor.review('put', result)
   }
 
   run<Argument, Result>(

@@ -1,10 +1,10 @@
 /** Adds the place to an error from the `open` of a user's module. Commands and labs show only an error's message. */
 
 import { StackError } from '../base/errors.ts'
-import { fileFrames, placeOfFrame, stackOf } from '../base/stack-trace.ts'
+import { fileFrames, locationOfFrame, stackOf } from '../base/stack-trace.ts'
 import { isBuiltIn } from '../streams/built-in.ts'
 import type { AnyModule } from '../streams/module.ts'
-import { placeInStack } from './stack-frames.ts'
+import { locationInStack } from './stack-frames.ts'
 
 /** For each module and queue's `init` from a file, a function that finds the file and line of an error. */
 export const errorLocators = new WeakMap<object, (error: unknown) => string>()
@@ -20,10 +20,10 @@ export function locateOpenError(info: AnyModule, stream: string, cause: unknown)
 }
 
 /** @returns the file and line at which a module threw; null if the error does not say */
-export function placeOfError(info: object, error: unknown): string | null {
+export function locationOfError(info: object, error: unknown): string | null {
   const located = errorLocators.get(info)?.(error)
   if (located !== undefined || !(error instanceof Error)) return located ?? null
   // The error may come from deep in a call that the user's module has made.
-  const place = isBuiltIn(info) ? null : placeInStack(error.stack)
-  return place ?? placeOfFrame(fileFrames(stackOf(error))[0])
+  const location = isBuiltIn(info) ? null : locationInStack(error.stack)
+  return location ?? locationOfFrame(fileFrames(stackOf(error))[0])
 }

@@ -1,5 +1,5 @@
 /** Finds the line of a user's module in a stack trace. */
-import { fileFrames, placeOfFrame } from '../base/stack-trace.ts'
+import { fileFrames, locationOfFrame } from '../base/stack-trace.ts'
 
 /** Putnext's files, compiled or not. The module may import another copy of Putnext than the suite's. */
 const OWN_FILE =
@@ -16,12 +16,12 @@ interface Frame {
 export function framesOf(stack: string): Frame[] {
   const frames = fileFrames(stack).map(frame => ({
     name: frame.name,
-    place: OWN_FILE.test(frame.file) ? null : placeOfFrame(frame),
+    place: OWN_FILE.test(frame.file) ? null : locationOfFrame(frame),
   }))
   const end = frames.findIndex(({ name }) => CALLER.test(name))
   return end < 0 ? frames : frames.slice(0, end)
 }
 
 /** @returns the file and line of the innermost call in the user's code */
-export const placeInStack = (stack = ''): string | null =>
+export const locationInStack = (stack = ''): string | null =>
   framesOf(stack).find(({ place }) => place !== null)?.place ?? null

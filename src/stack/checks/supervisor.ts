@@ -30,9 +30,9 @@ export class Checks implements StreamSupervisor {
 
   attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void {
     if (isDriver(info)) admit(info)
-    const keeper = new ModuleSupervisor(read, info)
-    keeper.onFault = upper?.keeper?.onFault ?? null
-    read.keeper = read.other.keeper = keeper
+    const supervisor = new ModuleSupervisor(read, info)
+    supervisor.onFault = upper?.keeper?.onFault ?? null
+    read.keeper = read.other.keeper = supervisor
     read.entry = read.other.entry = ModuleSupervisor.runPut
   }
 

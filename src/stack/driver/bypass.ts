@@ -82,9 +82,9 @@ export interface BypassOptions {
 /** The mapped files of one folder, by number. */
 class Memories {
   readonly all: (Slots | undefined)[] = []
-  /** Frees a slot. `place` is file number * SLOTS + slot, as stored in a block's `cookie`. */
-  readonly release = (_bytes: Uint8Array, place: number): void =>
-    this.all[Math.floor(place / SLOTS)]!.giveBack(place % SLOTS)
+  /** Frees a slot. `slot` is file number * SLOTS + slot, as stored in a block's `cookie`. */
+  readonly release = (_bytes: Uint8Array, slot: number): void =>
+    this.all[Math.floor(slot / SLOTS)]!.giveBack(slot % SLOTS)
   private readonly files: SharedFiles
   readonly folder: string
 
@@ -316,9 +316,9 @@ function writeService(q: Queue<Bypass>): void {
   if (note !== null) sendNote(q, note)
 }
 
-export function addEntry(note: UniqueMblk, place: number, number: number, size: number): void {
+export function addEntry(note: UniqueMblk, slot: number, number: number, size: number): void {
   const { bytes } = note.dblk
-  putI32le(bytes, note.wptr + PLACE, place)
+  putI32le(bytes, note.wptr + PLACE, slot)
   putI32le(bytes, note.wptr + NUMBER, number)
   putI32le(bytes, note.wptr + SIZE, size)
   note.wptr += ENTRY_BYTES
@@ -348,10 +348,10 @@ export function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
 function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
   const { counters, memories, out, outgoing } = q.state
   const size = messageBytes(mp)
-  let place = placeOf(memories, mp)
+  let slotIndex = placeOf(memories, mp)
   let number: number
-  if (place >= 0) {
-    number = passOn(memories, place, mp)
+  if (slotIndex >= 0) {
+    number = passOn(memories, slotIndex, mp)
     counters['frames-passed-on']++
   } else {
     const now = q.stream.runtime.recent[0]!
@@ -361,11 +361,11 @@ function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
       return false
     }
     fill(q, slot, mp)
-    place = out * SLOTS + slot
+    slotIndex = out * SLOTS + slot
     number = outgoing.send(slot, now)
   }
   freemsg(mp)
-  addEntry(note, place, number, size)
+  addEntry(note, slotIndex, number, size)
   counters['frames-out']++
   return true
 }
@@ -401,7 +401,7 @@ function placeOf(memories: Memories, mp: Mblk): number {
 }
 
 /** Writes new headers in front of the payload in place, and passes the slot to the next node. */
-function passOn(memories: Memories, place: number, mp: Mblk): number {
+function passOn(memories: Memories, slot: number, mp: Mblk): number {
   const body = mp.cont ?? mp
   const { dblk } = body
   const to = dblk.bytes
@@ -411,7 +411,7 @@ function passOn(memories: Memories, place: number, mp: Mblk): number {
   mp.csumStart += VIRTIO_HEADER_SIZE
   writeVirtioHeader(to, dblk.base, mp)
   dblk.freeRoutine = stays
-  return memories.all[Math.floor(place / SLOTS)]!.passOn(place % SLOTS)
+  return memories.all[Math.floor(slot / SLOTS)]!.passOn(slot % SLOTS)
 }
 
 const stays = (): void => {}
@@ -502,16 +502,16 @@ export const isNote = ({ type, bytes, rptr, wptr }: Mblk): boolean =>
   bytes[rptr + TYPE] === NOTE_TYPE_HIGH &&
   bytes[rptr + TYPE + 1] === NOTE_TYPE_LOW
 
-function takeFrame(q: Queue<Bypass>, place: number, number: number, size: number): Mblk | null {
+function takeFrame(q: Queue<Bypass>, slotIndex: number, number: number, size: number): Mblk | null {
   const { counters, memories } = q.state
-  const memory = memories.find(Math.floor(place / SLOTS))
-  const slot = place % SLOTS
+  const memory = memories.find(Math.floor(slotIndex / SLOTS))
+  const slot = slotIndex % SLOTS
   if (memory === null || !memory.take(slot, number)) {
     counters['note-unknown']++
     return null
   }
   const start = slotAt(slot)
-  const mp = q.stream.runtime.arena.wrap(memory.bytes, memories.release, start, start + SLOT_BYTES, place)
+  const mp = q.stream.runtime.arena.wrap(memory.bytes, memories.release, start, start + SLOT_BYTES, slotIndex)
   if (mp === null) {
     counters['no-buffers']++
     memory.giveBack(slot)

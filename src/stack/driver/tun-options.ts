@@ -56,23 +56,23 @@ export function parseTunOptions(options: unknown, kind: DeviceKind = 'tun'): Tun
   if (joinDatagrams && !offload) throw bad('"joinDatagrams" needs "offload"')
   if (!Number.isInteger(mtu) || (mtu as number) < 68 || (mtu as number) > 65_535)
     throw bad('"mtu" must be 68 to 65535')
-  const place = namespace === undefined ? {} : { namespace }
+  const namespaceOptions = namespace === undefined ? {} : { namespace }
   const open = typeof descriptor === 'number' ? { descriptor } : {}
   if (kind !== 'ethernet')
     return {
       name,
       offload,
       mtu: mtu as number,
-      ...place,
+      ...namespaceOptions,
       ...open,
       ...(joinDatagrams ? { joinDatagrams } : {}),
       ...(multiQueue === true ? { multiQueue } : {}),
     }
   const { mac } = given
-  if (mac === undefined) return { name, offload, mtu: mtu as number, ...place }
+  if (mac === undefined) return { name, offload, mtu: mtu as number, ...namespaceOptions }
   if (typeof mac !== 'string' || parseMac(mac) === null)
     throw bad('"mac" must be a hardware address, as 02:00:5e:10:00:01')
-  return { name, offload, mtu: mtu as number, mac, ...place, ...open }
+  return { name, offload, mtu: mtu as number, mac, ...namespaceOptions, ...open }
 }
 
 /** The `LINK_*` bits for the offloads that are on, and for what the device carries. */

@@ -44,16 +44,16 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
   let device: FakeTun
   let stream: Stream
   let tun: Tun
-  let told: LinkInfo[]
+  let reported: LinkInfo[]
 
   beforeEach(() => {
     test = makeTestRuntime()
     device = new FakeTun(test.arena)
     stream = Stream.open(test.runtime, tunDriver(device.host), { options: { name: 'tun0' } })
     tun = stream.bottom.state as Tun
-    told = []
+    reported = []
     stream.onControl = mp => {
-      if (controlCode(mp) === CTL_LINK_INFO) told.push(readLinkInfo(mp)!)
+      if (controlCode(mp) === CTL_LINK_INFO) reported.push(readLinkInfo(mp)!)
       freemsg(mp)
     }
   })
@@ -255,7 +255,7 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
     device.writeErrnos.push(ERRNO.EINVAL)
     sendSuper()
     send(1, 2)
-    expect(told.map(({ capabilities }) => capabilities)).toEqual([LINK_SPLITS])
+    expect(reported.map(({ capabilities }) => capabilities)).toEqual([LINK_SPLITS])
     expect(test.events.filter(({ name }) => name === 'tun.offload-refused')).toHaveLength(1)
     expect(tun.counters).toMatchObject({ 'tx-errors': 2, 'tx-packets': 2 })
     expect(device.written).toHaveLength(2)

@@ -73,15 +73,15 @@ const TOO_MANY_FILES: ErrnoAdvice = {
 }
 
 /**
- * @param doing - the attempted action, such as `open the TUN device t0`
+ * @param action - the attempted action, such as `open the TUN device t0`
  * @param positive - the errno
  * @param advice - advice keyed by errno name
  */
-export function hostError(doing: string, positive: number, advice: Advice = {}): StackError {
+export function hostError(action: string, positive: number, advice: Advice = {}): StackError {
   const name = errnoName(positive)
   const known = advice[name] ?? (name === 'EMFILE' ? TOO_MANY_FILES : undefined)
   const code = known?.code ?? CODES.get(positive) ?? 'ERR_HOST'
-  const message = `cannot ${doing}: ${known === undefined ? name : `${known.meaning} (${name})`}`
+  const message = `cannot ${action}: ${known === undefined ? name : `${known.meaning} (${name})`}`
   return new HostRefusal(positive, code, message, known?.hint === undefined ? {} : { hint: known.hint })
 }
 
@@ -89,7 +89,7 @@ export function hostError(doing: string, positive: number, advice: Advice = {}):
  * Returns a shim call's result, or throws if it is an error.
  * @param result - a value >= 0, or `-errno`
  */
-export function orThrow(result: number, doing: string, advice?: Advice): number {
-  if (result < 0) throw hostError(doing, -result, advice)
+export function orThrow(result: number, action: string, advice?: Advice): number {
+  if (result < 0) throw hostError(action, -result, advice)
   return result
 }

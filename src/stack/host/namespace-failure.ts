@@ -116,16 +116,16 @@ function causeOf({ step, errno }: NamespaceFailure, use: NamespaceUse): Cause | 
   return ['the system forbids user namespaces', remedy, NamespacesBarred]
 }
 
-/** @param doing - completes "cannot ..." @returns `ERR_PERMISSION` with a remedy, if a privilege is missing */
+/** @param action - completes "cannot ..." @returns `ERR_PERMISSION` with a remedy, if a privilege is missing */
 export function explainNamespaceFailure(
-  doing: string,
+  action: string,
   failure: NamespaceFailure,
   use: NamespaceUse,
 ): StackError {
   const cause = causeOf(failure, use)
-  if (cause === null) return hostError(doing, failure.errno)
+  if (cause === null) return hostError(action, failure.errno)
   const [reason, hint, Kind = StackError] = cause
-  return new Kind('ERR_PERMISSION', `cannot ${doing}: ${reason} (${errnoName(failure.errno)})`, { hint })
+  return new Kind('ERR_PERMISSION', `cannot ${action}: ${reason} (${errnoName(failure.errno)})`, { hint })
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if /proc is that of another PID namespace */

@@ -65,18 +65,18 @@ export class PacketTap {
       throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
         hint: shimHint(),
       })
-    const doing = `capture on ${name}`
+    const action = `capture on ${name}`
     this.shim = shim
     this.onFrame = onFrame
-    const fd = orThrow(shim.packetOpen(namespace), doing, advice)
+    const fd = orThrow(shim.packetOpen(namespace), action, advice)
     this.fd = fd
     try {
       widenReceiveBuffer(shim, fd, BUFFER_BYTES)
-      orThrow(shim.packetOption(fd, SOL_SOCKET, SO_TIMESTAMP, 1), doing)
-      orThrow(shim.packetOption(fd, SOL_PACKET, PACKET_AUXDATA, 1), doing)
-      if (index !== 0) orThrow(shim.packetJoin(fd, index, PACKET_MR_PROMISC, 0, 0), doing)
-      orThrow(shim.packetBind(fd, index), doing)
-      this.arena = orThrow(shim.bindArena(this.memory), doing)
+      orThrow(shim.packetOption(fd, SOL_SOCKET, SO_TIMESTAMP, 1), action)
+      orThrow(shim.packetOption(fd, SOL_PACKET, PACKET_AUXDATA, 1), action)
+      if (index !== 0) orThrow(shim.packetJoin(fd, index, PACKET_MR_PROMISC, 0, 0), action)
+      orThrow(shim.packetBind(fd, index), action)
+      this.arena = orThrow(shim.bindArena(this.memory), action)
       const port = shim.attach(
         fd,
         this.arena,
@@ -84,7 +84,7 @@ export class PacketTap {
         new Float64Array(1),
         this.readBatch,
       )
-      this.port = orThrow(port, doing) as PortId
+      this.port = orThrow(port, action) as PortId
     } catch (error) {
       shim.fdClose(fd)
       throw error

@@ -136,8 +136,8 @@ export function explainTunNode({ state, mode }: TunNode): {
 
 /** @returns path of the first of `names` that PATH has, or null */
 export function findProgram(names: readonly string[], searchPath = process.env['PATH'] ?? ''): string | null {
-  const places = names.flatMap(name => searchPath.split(delimiter).map(directory => join(directory, name)))
-  return places.find(isExecutable) ?? null
+  const paths = names.flatMap(name => searchPath.split(delimiter).map(directory => join(directory, name)))
+  return paths.find(isExecutable) ?? null
 }
 
 function isExecutable(path: string): boolean {

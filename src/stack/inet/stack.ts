@@ -471,7 +471,7 @@ export class InetStack {
         ip.interfaces.flatMap(link =>
           link === null
             ? []
-            : [[link.name, link.keeper && formatMac(link.keeper.mac.high, link.keeper.mac.low)]],
+            : [[link.name, link.announcer && formatMac(link.announcer.mac.high, link.announcer.mac.low)]],
         ),
       ),
     })

@@ -5,7 +5,7 @@ import type { Runtime } from '../streams/runtime.ts'
 type Ends = Pick<CallEnds, 'local' | 'remote'>
 
 /** Comes with the welcome, and with each connection. */
-export interface CallerNews {
+export interface CallerUpdate {
   /** The node's key `from`; absent if the program has it already. */
   readonly from?: Callers | undefined
   /** The address of a stranger at a published port. */
@@ -21,17 +21,17 @@ const fitting = (from: Callers): Callers => (from === 'anyone' ? from : from.sli
 /** The node's side, for one program. */
 export class CallerTeller {
   private readonly runtime: Runtime
-  private told: Callers = NOBODY
+  private reported: Callers = NOBODY
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
   }
 
   /** @param ends - of a connection that the program gets */
-  news(ends?: Ends): CallerNews {
+  news(ends?: Ends): CallerUpdate {
     const from = nodeCallers.get(this.runtime)?.from() ?? NOBODY
-    const isNew = from !== this.told
-    this.told = from
+    const isNew = from !== this.reported
+    this.reported = from
     const outside = ends && relayedCallers.get(this.runtime)?.({ protocol: 'tcp', ...ends })
     return { from: isNew ? fitting(from) : undefined, outside: outside ?? undefined }
   }
@@ -40,7 +40,7 @@ export class CallerTeller {
 const keyOf = ({ local, remote }: Ends): string => `${remote.address} ${remote.port} ${local.port}`
 
 /** The program's side. */
-export class HeardCallers {
+export class ReceivedCallers {
   private from: Callers = NOBODY
   /** An entry stays until the next connection with its ports, since a server may read calls after the close. */
   private readonly strangers = new Map<string, string>()
@@ -50,7 +50,7 @@ export class HeardCallers {
     relayedCallers.set(runtime, ends => (ends.protocol === 'tcp' && this.strangers.get(keyOf(ends))) || null)
   }
 
-  hear({ from, outside }: CallerNews, ends?: Ends): void {
+  hear({ from, outside }: CallerUpdate, ends?: Ends): void {
     this.from = from ?? this.from
     if (ends === undefined) return
     if (outside !== undefined) this.strangers.set(keyOf(ends), outside)

@@ -16,7 +16,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { CloseReason } from '../transport/close-reason.ts'
 import { CONGESTION_CONTROLS, type KnownControls } from '../transport/congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
-import { type CallerNews, HeardCallers } from './callers.ts'
+import { type CallerUpdate, ReceivedCallers } from './callers.ts'
 import type { Channel, ChannelEnd, ChannelUser } from './channel.ts'
 import { CreditBudget } from './credit.ts'
 import type { MappedText } from './mapped-node.ts'
@@ -45,7 +45,7 @@ export interface RemoteStream {
 }
 
 /** A node's description of itself to a client that it accepts. */
-export interface Welcome extends CallerNews {
+export interface Welcome extends CallerUpdate {
   readonly version: number
   readonly name: string
   readonly nodeVersion: string
@@ -96,13 +96,13 @@ export class ClientPort implements ChannelUser {
   readonly memory: SendMemory
   readonly cutter: Cutter
   readonly credits: CreditBudget
-  readonly callers: HeardCallers
+  readonly callers: ReceivedCallers
 
   /** @param creditBytes - total bytes that all connections may have in flight beyond their initial credit */
   constructor(runtime: Runtime, q: AnyQueue, creditBytes: number, memory: SendMemory = ANY_MEMORY) {
     this.runtime = runtime
     this.credits = new CreditBudget(creditBytes)
-    this.callers = new HeardCallers(runtime)
+    this.callers = new ReceivedCallers(runtime)
     this.memory = memory
     this.cutter = new Cutter(memory)
     this.retry = runtime.timer(q, () => this.feed())

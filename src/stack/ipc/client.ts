@@ -98,7 +98,7 @@ class Client implements IpcClient, Leaver {
     this.closeStreams()
     this.loop.run()
     // Wait while the node accepts the remaining data of gracefully closed streams.
-    for (const patience = new LeaveDeadline(); patience.waits(this.left); this.loop.run()) await delay(1)
+    for (const deadline = new LeaveDeadline(); deadline.waits(this.left); this.loop.run()) await delay(1)
     // The caller may be `onDown` or a listener, within a turn. No other turn can run until that has ended.
     await Promise.resolve()
     detached(this)
@@ -275,9 +275,9 @@ function mappedClient(
   const side = new MappedClientSide(arena)
   const port = new ClientPort(loop.runtime, q, MAPPED_CREDITS_BYTES, side)
   port.welcomed(welcome)
-  const place = { words: arena.words, now: () => shim.now(), run: () => loop.run() }
+  const context = { words: arena.words, now: () => shim.now(), run: () => loop.run() }
   const rings = { writer: new RingWriter(arena.words, toNode), reader: new RingReader(arena.words, toClient) }
-  const channel = new MappedChannel(place, bell, q, rings, side, port)
+  const channel = new MappedChannel(context, bell, q, rings, side, port)
   side.onReturn = () => channel.returns()
   side.onBlock = (stream, bytes) => port.returned(stream, bytes)
   port.channel = channel

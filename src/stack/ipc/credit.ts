@@ -17,7 +17,7 @@ export class CreditBudget {
 }
 
 /** Grants credit for one incoming stream. */
-export class CreditGiver {
+export class CreditGranter {
   private readonly budget: CreditBudget
   /** Bytes that may be in flight. */
   private window = FIRST_CREDIT_BYTES

@@ -6,7 +6,7 @@
 /** Timeouts in ms for the flush: without progress, and in total. Remaining data is then dropped. */
 const STALL_MS = 1_000
 const LONGEST_MS = 30_000
-const LOOK_MS = 1
+const POLL_MS = 1
 
 /** A client that still has data to hand over to its node. */
 export interface Leaver {
@@ -45,19 +45,19 @@ const leavers = new Set<Leaver>()
 
 /** Registers `leaver` to be flushed when the process exits. */
 export function attached(leaver: Leaver): void {
-  if (leavers.size === 0) process.on('exit', seeOff)
+  if (leavers.size === 0) process.on('exit', waitForLeavers)
   leavers.add(leaver)
 }
 
 export function detached(leaver: Leaver): void {
-  if (leavers.delete(leaver) && leavers.size === 0) process.off('exit', seeOff)
+  if (leavers.delete(leaver) && leavers.size === 0) process.off('exit', waitForLeavers)
 }
 
-function seeOff(): void {
+function waitForLeavers(): void {
   const cell = new Int32Array(new SharedArrayBuffer(4))
   for (const leaver of leavers) {
     leaver.leave()
-    for (const patience = new LeaveDeadline(); patience.waits(leaver.left); leaver.leave())
-      Atomics.wait(cell, 0, 0, LOOK_MS)
+    for (const deadline = new LeaveDeadline(); deadline.waits(leaver.left); leaver.leave())
+      Atomics.wait(cell, 0, 0, POLL_MS)
   }
 }

@@ -41,13 +41,13 @@ afterEach(() => {
 
 function open(side: Partial<BlockSide>, user: Partial<ChannelUser>): MappedChannel {
   const { stream, q } = openChannelStream(runtime, 'ipc')
-  const place = { words: arena.words, now: () => 0, run: () => {} }
+  const context = { words: arena.words, now: () => 0, run: () => {} }
   const ends = {
     writer: new RingWriter(arena.words, rings[0]!.rptr),
     reader: new RingReader(arena.words, rings[1]!.rptr),
   }
   const channel = new MappedChannel(
-    place,
+    context,
     bell as unknown as SocketChannel,
     q,
     ends,

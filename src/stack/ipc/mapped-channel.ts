@@ -90,7 +90,7 @@ interface MappedChannelContext {
 
 export class MappedChannel implements Channel, ChannelUser {
   readonly counters = makeChannelCounters()
-  private readonly place: MappedChannelContext
+  private readonly context: MappedChannelContext
   private readonly bell: SocketChannel
   private readonly q: AnyQueue
   private readonly user: ChannelUser
@@ -114,7 +114,7 @@ export class MappedChannel implements Channel, ChannelUser {
   private paused = false
   private wasFull = false
   isCut = false
-  private lookAt = 0
+  private inspect = 0
   private looking = false
   /** Whether a poll has found nothing since the last entry arrived. */
   private idled = false
@@ -124,14 +124,14 @@ export class MappedChannel implements Channel, ChannelUser {
   private readonly retry: Timer
 
   constructor(
-    place: MappedChannelContext,
+    context: MappedChannelContext,
     bell: SocketChannel,
     q: AnyQueue,
     rings: { readonly writer: RingWriter; readonly reader: RingReader },
     side: BlockSide,
     user: ChannelUser,
   ) {
-    this.place = place
+    this.context = context
     this.bell = bell
     this.q = q
     this.writer = rings.writer
@@ -186,7 +186,7 @@ export class MappedChannel implements Channel, ChannelUser {
     if (mp !== null) freemsg(mp)
     if (stream !== 0 || kind !== WAKE) return false
     qenable(this.q)
-    this.place.run()
+    this.context.run()
     return true
   }
 
@@ -217,7 +217,7 @@ export class MappedChannel implements Channel, ChannelUser {
     if (this.closed) return
     this.bell.serve()
     if (this.closed) return
-    const came = this.readAll()
+    const hasReceived = this.readAll()
     if (this.closed) return
     this.writeAll()
     if (this.closed) return
@@ -227,7 +227,7 @@ export class MappedChannel implements Channel, ChannelUser {
       this.wasFull = false
       this.user.drained()
     }
-    this.linger(came)
+    this.linger(hasReceived)
   }
 
   private get hasRoom(): boolean {
@@ -236,25 +236,25 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   /** Polls again soon, or sleeps until the bell rings. */
-  private linger(came: boolean): void {
-    const now = this.place.now()
-    if (came) {
+  private linger(hasReceived: boolean): void {
+    const now = this.context.now()
+    if (hasReceived) {
       if (this.idled && this.credit < CREDIT_MAX) this.credit++
       this.idled = false
-      this.lookAt = now
+      this.inspect = now
     }
     if (this.looking || this.paused) return
-    if (now - this.lookAt >= (this.restSleeps > 0 ? 0 : LINGER_US)) {
+    if (now - this.inspect >= (this.restSleeps > 0 ? 0 : LINGER_US)) {
       this.account()
       if (this.reader.sleep()) return
     }
-    this.idled = !came
+    this.idled = !hasReceived
     this.looking = true
     setImmediate(() => {
       this.looking = false
       if (this.closed) return
       qenable(this.q)
-      this.place.run()
+      this.context.run()
     })
   }
 
@@ -319,7 +319,7 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   private putEntry(stream: number, kind: number, detail: number): void {
-    const { words } = this.place
+    const { words } = this.context
     const { entry } = this.writer
     words[entry + STREAM] = stream
     words[entry + KIND] = kind
@@ -329,7 +329,7 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   private putBlock(bp: Mblk): boolean {
-    const { words } = this.place
+    const { words } = this.context
     const { entry } = this.writer
     const size = bp.wptr - bp.rptr
     const next = bp.cont
@@ -356,20 +356,20 @@ export class MappedChannel implements Channel, ChannelUser {
 
   private readAll(): boolean {
     const { reader } = this
-    let came = false
+    let hasReceived = false
     for (let turn = 0; ; turn++) {
       const waiting = this.paused ? 0 : reader.waiting
       if (waiting < 0 || waiting > RING_ENTRIES) {
         this.end('malformed')
         return true
       }
-      if (waiting === 0) return came
+      if (waiting === 0) return hasReceived
       // Limit the turn of a sender that writes as fast as this side reads.
       if (turn === READ_TURNS) {
         qenable(this.q)
         return true
       }
-      came = true
+      hasReceived = true
       for (let i = 0; i < waiting && !this.paused; i++) {
         const { entry } = reader
         // Advance first, so that an entry that throws is not processed twice.
@@ -386,7 +386,7 @@ export class MappedChannel implements Channel, ChannelUser {
 
   /** @returns false if the entry is invalid */
   private take(entry: number): boolean {
-    const { words } = this.place
+    const { words } = this.context
     // Read each word only once, because the other side could still modify it.
     const stream = words[entry + STREAM]!
     const kind = words[entry + KIND]!

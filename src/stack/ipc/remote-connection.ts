@@ -34,7 +34,7 @@ import type { ConnectionSettings } from '../transport/settings.ts'
 import type { StateName } from '../transport/states.ts'
 import type { TcpInfo } from '../transport/tcp-info.ts'
 import type { ClientPort, RemoteStream } from './client-port.ts'
-import { CreditGiver } from './credit.ts'
+import { CreditGranter } from './credit.ts'
 import {
   ABORT,
   ANSWER,
@@ -103,7 +103,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
    * others.
    */
   private shared = 0
-  private readonly giver: CreditGiver
+  private readonly granter: CreditGranter
   /** Bytes that the program had read when credit was last given. */
   private readThen = 0
   /** Data bytes received, and the stream offset at which urgent data ends. */
@@ -130,7 +130,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.isClient = state === 'SYN-SENT'
     this.stateName = state
     this.requests = new RemoteRequests(port, id, q.other)
-    this.giver = new CreditGiver(port.credits)
+    this.granter = new CreditGranter(port.credits)
     q.stream.setReadLimits(HEAD_BYTES, HEAD_BYTES)
   }
 
@@ -228,7 +228,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     const { read } = this
     // Grow the credit only if the program has read data since the last grant. Data that only reached the stream head
     // does not count.
-    const given = this.giver.took(cost, read !== this.readThen)
+    const given = this.granter.took(cost, read !== this.readThen)
     if (given === 0) return
     this.readThen = read
     this.port.send(this.id, CREDIT, given, null)
@@ -288,7 +288,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   over(reason: CloseReason, error: StackError | null): void {
     if (this.isOver) return
     this.isOver = true
-    this.giver.close()
+    this.granter.close()
     this.port.forget(this.id)
     this.broken(reason, error)
     if (!this.closing) this.sendUp(0)
@@ -442,7 +442,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.reason = 'done'
     this.isOver = true
     this.stateName = 'CLOSED'
-    this.giver.close()
+    this.granter.close()
     this.port.forget(this.id)
   }
 

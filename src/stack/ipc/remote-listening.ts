@@ -13,7 +13,7 @@ import type { ListeningEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
-import type { CallerNews } from './callers.ts'
+import type { CallerUpdate } from './callers.ts'
 import type { ClientPort, RemoteStream } from './client-port.ts'
 import { ABORT, ACCEPTED, CLOSE, INCOMING, NAMES, OVER, SET, takeText } from './protocol.ts'
 import type { StreamNames } from './remote-connection.ts'
@@ -70,7 +70,7 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
       this.isOpen = true
       this.arrivals.opened()
     } else if (kind === INCOMING) {
-      const names = text as StreamNames & CallerNews
+      const names = text as StreamNames & CallerUpdate
       this.port.callers.hear(names, names)
       const incoming = new Incoming(detail, names)
       this.port.add(detail, incoming)

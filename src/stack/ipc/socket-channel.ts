@@ -99,11 +99,11 @@ export class SocketChannel implements Channel {
    * @param fd - a connected socket, which the channel takes over
    * @param q - the queue whose service procedure calls {@link serve}
    */
-  constructor(place: ChannelContext, fd: number, q: AnyQueue, user: ChannelUser) {
-    const { shim, arenaId, runtime } = place
+  constructor(context: ChannelContext, fd: number, q: AnyQueue, user: ChannelUser) {
+    const { shim, arenaId, runtime } = context
     this.shim = shim
     this.runtime = runtime
-    this.run = place.run
+    this.run = context.run
     this.q = q
     this.user = user
     payloadWatcher?.carrier(fd)

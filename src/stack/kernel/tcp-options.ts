@@ -32,7 +32,7 @@ const SUPPORTED: ReadonlySet<string> = new Set([
  * The keep-alive interval and probe count that libuv sets in the kernel. A request for exactly these values is
  * accepted.
  */
-const KEPT_ALIVE: Partial<ConnectionSettings> = { keepIntervalMs: 1_000, keepProbes: 10 }
+const KEEPALIVE_SETTINGS: Partial<ConnectionSettings> = { keepIntervalMs: 1_000, keepProbes: 10 }
 
 export const KERNEL_READER: RequestReader = { address: kernelAddress, settings: readKernelSettings }
 
@@ -71,7 +71,7 @@ export function nodeName(address: string | undefined, port: number | undefined):
 
 /** @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for a setting that Node's kernel sockets lack */
 export function readKernelSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
-  return readSupportedSettings(given, before, SUPPORTED, "the kernel's sockets", KEPT_ALIVE)
+  return readSupportedSettings(given, before, SUPPORTED, "the kernel's sockets", KEEPALIVE_SETTINGS)
 }
 
 /** Applies changed settings to the socket. @param before - null if the socket has the kernel's defaults */

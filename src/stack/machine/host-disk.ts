@@ -194,11 +194,11 @@ class HostFile implements DiskFile {
     return this.use(`sync ${this.path}`, () => fdatasync(this.fd))
   }
 
-  private async use<T>(doing: string, act: () => Promise<T>): Promise<T> {
-    if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `cannot ${doing}: it is closed`)
+  private async use<T>(action: string, act: () => Promise<T>): Promise<T> {
+    if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `cannot ${action}: it is closed`)
     this.uses++
     try {
-      return await asked(doing, act)
+      return await asked(action, act)
     } finally {
       if (--this.uses === 0) this.unused?.()
     }
@@ -222,14 +222,14 @@ async function writeAll(fd: number, data: Uint8Array, position: number): Promise
     done += (await write(fd, data, done, data.length - done, position + done)).bytesWritten
 }
 
-/** Runs `act`, and adds the description `doing` to any error. */
-async function asked<T>(doing: string, act: () => Promise<T>): Promise<T> {
+/** Runs `act`, and adds the description `action` to any error. */
+async function asked<T>(action: string, act: () => Promise<T>): Promise<T> {
   pending++
   try {
     return await act()
   } catch (cause) {
     const { errno } = cause as NodeJS.ErrnoException
-    throw errno === undefined ? cause : hostError(doing, -errno, ADVICE)
+    throw errno === undefined ? cause : hostError(action, -errno, ADVICE)
   } finally {
     pending--
   }

@@ -14,7 +14,7 @@ import { PreciseAlarm } from './precise-alarm.ts'
 const ALARM_MS_MAX = 60_000
 /** The longest delay that a Node timer supports. */
 const FOREVER_MS = 2 ** 31 - 1
-const LIFE_BITS_LOW = 2 ** 21
+const INCARNATION_BITS_LOW = 2 ** 21
 
 /** Turns of the event loop in which a request passes a stack of this process, and its answer returns. */
 const REQUEST_TURNS = 32
@@ -70,7 +70,7 @@ export class HostMachine implements Machine {
   beginLife(): Incarnation {
     const identity = new HostRandom()
     // 53 bits, as many as a number holds exactly.
-    const number = (identity.int32() >>> 0) * LIFE_BITS_LOW + identity.below(LIFE_BITS_LOW)
+    const number = (identity.int32() >>> 0) * INCARNATION_BITS_LOW + identity.below(INCARNATION_BITS_LOW)
     return { number, identity, random: identity, disk: new HostDisk(this.shim) }
   }
 

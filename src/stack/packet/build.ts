@@ -62,12 +62,13 @@ const checksumOffset = ({ tcp, udp }: PacketSpec): number =>
   tcp ? wire.TCP_CSUM_OFFSET : udp ? wire.UDP_CSUM_OFFSET : 2
 
 /** Returns the test data byte at an offset. Adjacent bytes differ, as do bytes 256 and 65,536 apart. */
-export const patternByte = (place: number): number => (place ^ (place >>> 8) ^ (place >>> 16)) & 0xff
+export const patternByte = (position: number): number =>
+  (position ^ (position >>> 8) ^ (position >>> 16)) & 0xff
 
-/** @param place - stream offset of the first byte */
-export function patternBytes(length: number, place = 0): Uint8Array {
+/** @param position - stream offset of the first byte */
+export function patternBytes(length: number, position = 0): Uint8Array {
   const bytes = new Uint8Array(length)
-  for (let i = 0; i < length; i++) bytes[i] = patternByte(place + i)
+  for (let i = 0; i < length; i++) bytes[i] = patternByte(position + i)
   return bytes
 }
 

@@ -75,7 +75,7 @@ const ipLength = ({ payloadAt, networkAt, family }: PacketWriter, payloadBytes: 
  * packet that was damaged on its way is still refused by its receiver.
  * @param tail - the new payload, which is not linked yet
  */
-function mendHeaders(packet: PacketWriter, tail: Mblk | null, after: number): void {
+function fixHeaders(packet: PacketWriter, tail: Mblk | null, after: number): void {
   const mp = packet.message!
   const { payloadAt, transportAt, networkAt } = packet
   const before = presentPayloadBytes(packet)
@@ -111,7 +111,7 @@ export function replacePayload(packet: PacketWriter, bytes: Uint8Array, mayResiz
   const tail = length === 0 ? null : messageFrom(mp.dblk.arena, bytes, 0, length, 'stack')
   if (tail === null && length > 0) return packet.drop('no-memory')
   if (mayResizeTcp) packet.tcpBytes = NOT_NOTED
-  mendHeaders(packet, tail, length)
+  fixHeaders(packet, tail, length)
   adjmsg(mp, packet.payloadAt - packet.size)
   if (tail !== null) linkb(mp, tail)
   if (length <= mp.gsoSize) {

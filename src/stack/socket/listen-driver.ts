@@ -21,8 +21,8 @@ export function setListenDriver(runtime: Runtime, protocol: Protocol, port: numb
 export function listenDriver(
   runtime: Runtime,
   protocol: Protocol,
-  place: { readonly address?: string; readonly port?: number } | undefined,
+  endpoint: { readonly address?: string; readonly port?: number } | undefined,
 ): ListenDriver | null {
-  const found = drivers.get(runtime)?.get(`${protocol} ${place?.port}`)
-  return found !== undefined && [undefined, '::', found.address].includes(place?.address) ? found : null
+  const found = drivers.get(runtime)?.get(`${protocol} ${endpoint?.port}`)
+  return found !== undefined && [undefined, '::', found.address].includes(endpoint?.address) ? found : null
 }

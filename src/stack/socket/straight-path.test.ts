@@ -209,10 +209,10 @@ class DrawnHost {
     for (const [n, link] of this.links.entries())
       for (const { bytes, ...offload } of link.sent.splice(0)) {
         const fate = this.random.below(30)
-        const place = this.random.below(Math.min(bytes.length, 56))
-        if (fate === 0) bytes[place]! ^= 1 << this.random.below(8)
+        const position = this.random.below(Math.min(bytes.length, 56))
+        if (fate === 0) bytes[position]! ^= 1 << this.random.below(8)
         const padded = fate === 1 ? Buffer.concat([bytes, Buffer.alloc(3)]) : bytes
-        const mp = Object.assign(chainOf(other.test.arena, padded, fate > 25 ? [place] : [], 64), offload)
+        const mp = Object.assign(chainOf(other.test.arena, padded, fate > 25 ? [position] : [], 64), offload)
         this.note(`link${n} ${offload.csumStart}`, mp)
         other.links[n]!.bringMessage(mp)
       }

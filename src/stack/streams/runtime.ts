@@ -77,7 +77,7 @@ export interface SiblingStacks {
   /** Returns zeroed memory that the other processors get too when they ask for it. A second call gives new memory. */
   memory(name: string, bytes: number): SharedArrayBuffer
   /** Called before a module that threw is taken off. @param read - its read queue */
-  onFault(read: AnyQueue, reason?: string, place?: string | null): void
+  onFault(read: AnyQueue, reason?: string, location?: string | null): void
 }
 
 /** Sees the packets and marks of a stack, for the timeline of `putnext view`. */

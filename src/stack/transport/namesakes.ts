@@ -1,6 +1,6 @@
 /** A definition stops the running one of its name. That is how a protocol is replaced, but between rivals it is a mistake. */
 import { StackError } from '../base/errors.ts'
-import { isReloadOf, placeIn, withPlace } from '../base/user-code.ts'
+import { isReloadOf, locationIn, withLocation } from '../base/user-code.ts'
 import type { ModuleSupervisor } from '../checks/module-supervisor.ts'
 import { isProtocol } from './custom.ts'
 
@@ -15,10 +15,10 @@ export function refuseNamesake(
   whose: readonly [first: string, second: string] = ['', ''],
 ): void {
   if (former === definition || isReloadOf(former, definition)) return
-  const first = withPlace(`one is running${whose[0]}`, placeIn(former, null))
-  const second = withPlace(
+  const first = withLocation(`one is running${whose[0]}`, locationIn(former, null))
+  const second = withLocation(
     `a second protocol${whose[1]} is named "${definition.name}"`,
-    placeIn(definition, null),
+    locationIn(definition, null),
   )
   throw new StackError('ERR_ADDR_IN_USE', `${second}, and ${first}`, { hint })
 }
@@ -31,17 +31,17 @@ export function isRival({ queue: owner }: ModuleSupervisor, { queue: other }: Mo
 
 /**
  * Checks the protocols among a file's exports against each other, and against those of other files.
- * @param rivalOf - finds a definition that the file must not replace
+ * @param conflictOf - finds a definition that the file must not replace
  */
 export function refuseNamesakes(
   modules: readonly object[],
-  rivalOf?: (name: string) => object | undefined,
+  conflictOf?: (name: string) => object | undefined,
 ): void {
   const definitions = modules.flatMap(info => (isProtocol(info) ? info.definition : []))
   for (const definition of definitions)
     for (const former of [
       definitions.find(({ name }) => name === definition.name),
-      rivalOf?.(definition.name),
+      conflictOf?.(definition.name),
     ])
       if (former) refuseNamesake(former, definition, 'define it once, or give each its own name')
 }

@@ -31,11 +31,11 @@ writeFileSync(join(lab.path, 'n1.sock'), '')
 /** @param line - the words after `putnext`; a space at its end begins a new word */
 async function answerTo(line: string): Promise<string> {
   const program = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
-  const said = await runLine(program, ['complete', '--', ...line.split(' ')], {
+  const output = await runLine(program, ['complete', '--', ...line.split(' ')], {
     env: { PUTNEXT_STATE_DIR: state },
   })
-  expect(said).toMatchObject({ code: 0, stderr: '' })
-  return said.stdout
+  expect(output).toMatchObject({ code: 0, stderr: '' })
+  return output.stdout
 }
 
 const offered = async (line: string): Promise<string[]> => (await answerTo(line)).match(/^[^\t\n]+/gm) ?? []

@@ -86,9 +86,9 @@ describe.skipIf(reason !== '')(titled('a command that ends early', reason), () =
     '"%s" stops waiting for a lab that falls silent',
     async line => {
       const lab = start('lab up idle.yaml')
-      let said = ''
-      lab.child.stderr!.on('data', chunk => (said += chunk))
-      await until(() => said.includes('is up'))
+      let output = ''
+      lab.child.stderr!.on('data', chunk => (output += chunk))
+      await until(() => output.includes('is up'))
       // Only the lab's own port is silent. Its nodes still tell their release.
       const path = new LabDirectory('idle', folder).socket(WHOLE_LAB)
       rmSync(path)
@@ -163,9 +163,9 @@ describe.skipIf(reason !== '')(titled('a command that ends early', reason), () =
     ['lab up idle.yaml --json', 1],
   ])('"%s" serves on a full disk, and fails only if its result is lost', async (line, expected) => {
     const { child, code } = start(line, 'full')
-    let said = ''
-    child.stderr!.on('data', chunk => (said += chunk))
-    await until(() => said.includes('is up'))
+    let output = ''
+    child.stderr!.on('data', chunk => (output += chunk))
+    await until(() => output.includes('is up'))
     child.kill('SIGTERM')
     expect(await code).toBe(expected)
     expect(readdirSync(folder, { recursive: true }).filter(name => String(name).endsWith('.sock'))).toEqual(

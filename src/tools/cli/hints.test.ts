@@ -48,8 +48,8 @@ it.each([
   ['--play', 'has no events to play'],
 ])('"lab up %s" is refused', async (flags, text) => {
   const lab = file('idle.yaml', '{version: 1, name: idle, nodes: {a: {}}}')
-  const said = await run(`lab up --dry-run ${lab} ${flags}`)
-  expect(said).toMatchObject({ code: 2, stderr: expect.stringContaining(text) })
+  const output = await run(`lab up --dry-run ${lab} ${flags}`)
+  expect(output).toMatchObject({ code: 2, stderr: expect.stringContaining(text) })
 })
 
 it.each(['lab up --dry-run', 'lab up', 'lab sweep --seeds 1 -o build/refused-sweep', 'view', 'sim run'])(

@@ -31,9 +31,9 @@ describe('cli/interruption: the rule', () => {
   it.each([undefined, 0, 3])(
     'a command that is cut short and returns %s fails with its result',
     async code => {
-      const said = await run(late, code)
-      expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('cut short') })
-      expect(JSON.parse(said.stdout)).toMatchObject({
+      const output = await run(late, code)
+      expect(output).toMatchObject({ code: 130, stderr: expect.stringContaining('cut short') })
+      expect(JSON.parse(output.stdout)).toMatchObject({
         ok: false,
         result: 'part',
         error: { code: 'ERR_INTERRUPTED' },
@@ -63,8 +63,8 @@ describe('cli/interruption: the rule', () => {
     [null, 1, 1],
   ] as const)('%s gives %i, and %i at the regular end of a server', async (signal, code, ofServer) => {
     const reason = new Interruption(signal)
-    const said = await run(late, 0, {}, reason)
-    expect([said.code, JSON.parse(said.stdout).exitCode]).toEqual([code, code])
+    const output = await run(late, 0, {}, reason)
+    expect([output.code, JSON.parse(output.stdout).exitCode]).toEqual([code, code])
     expect((await run(late, 0, { runsUntilStopped: true }, reason)).code).toBe(ofServer)
   })
 
@@ -151,19 +151,22 @@ describe('cli/interruption: labs whose file decides whether they end', () => {
   ])('a lab in mode %s with %s fails if events are left', async (mode, flag) => {
     const { file, env } = labIn(mode)
     const stop = new AbortController()
-    const said = await runLine(PROGRAM, `lab up ${file} ${flag}`, {
+    const output = await runLine(PROGRAM, `lab up ${file} ${flag}`, {
       env,
       signal: stop.signal,
       onOutput: () => stop.abort(),
     })
-    expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('was cut short') })
+    expect(output).toMatchObject({ code: 130, stderr: expect.stringContaining('was cut short') })
   })
 
   it('a recording of a simulation says where it was cut short', async () => {
     const { folder, file, env } = labIn('sim')
     const path = join(folder, 'l.jsonl')
-    const said = await runLine(PROGRAM, `lab record ${file} -o ${path}`, { env, signal: AbortSignal.abort() })
-    expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('is incomplete') })
+    const output = await runLine(PROGRAM, `lab record ${file} -o ${path}`, {
+      env,
+      signal: AbortSignal.abort(),
+    })
+    expect(output).toMatchObject({ code: 130, stderr: expect.stringContaining('is incomplete') })
     expect(readFileSync(path, 'utf8')).toContain('the recording was interrupted here')
   })
 })

@@ -95,7 +95,7 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
   const positionals: string[] = []
   const rest: string[] = []
   let terminated = false
-  const places: number[] = []
+  const positions: number[] = []
   const numbers = negativeNumbers(args, tokens, specs, command)
   for (const [at, token] of tokens.entries()) {
     if (numbers.has(token.index)) {
@@ -104,12 +104,12 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
     } else if (token.kind === 'option-terminator') terminated = true
     else if (token.kind === 'positional') {
       ;(terminated && command?.passThrough !== undefined ? rest : positionals).push(token.value)
-      places.push(token.index)
+      positions.push(token.index)
     } else {
       // In `exec curl -s URL`, the mistake is the missing `--`, not the option.
-      const surplusAt = command?.passThrough === undefined ? undefined : places[roomOf(command)]
+      const surplusAt = command?.passThrough === undefined ? undefined : positions[roomOf(command)]
       if (surplusAt !== undefined && !Object.hasOwn(GLOBAL_OPTIONS, token.name))
-        throw extraWord(command, args, surplusAt, places)
+        throw extraWord(command, args, surplusAt, positions)
       takeOption(specs, values, token, command?.passThrough)
       // An earlier word would be read as the option's second value, in the opposite order to the line's.
       const hint = specs[token.name]!.extraWordHint
@@ -121,7 +121,7 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
   const named =
     values.get('help') === true
       ? new Map()
-      : namePositionals(command, positionals, at => extraWord(command, args, places[at]!, places))
+      : namePositionals(command, positionals, at => extraWord(command, args, positions[at]!, positions))
   return new Arguments(named, values, rest)
 }
 
@@ -251,22 +251,22 @@ function missing(command: Syntax, name: string, summary: string, given: readonly
 /**
  * The error for a word too many. A proposed line keeps all options.
  * @param at - the word's index in `args`
- * @param places - the indexes of all words that are not options
+ * @param positions - the indexes of all words that are not options
  */
 function extraWord(
   command: Syntax | null,
   args: readonly string[],
   at: number,
-  places: readonly number[],
+  positions: readonly number[],
 ): UsageError {
   const message = `"${args[at]}" is one argument too many`
   for (const [name, { extraWordHint }] of Object.entries(command?.options ?? {}))
     if (extraWordHint !== undefined && args.includes(`--${name}`))
       return new UsageError(message, extraWordHint)
   if (command?.optionForExtraWords !== undefined) {
-    const extra = places.filter(place => place >= at)
-    const value = extra.map(place => args[place]).join(' ')
-    const others = args.filter((word, place) => !extra.includes(place) && word !== '--')
+    const extra = positions.filter(position => position >= at)
+    const value = extra.map(position => args[position]).join(' ')
+    const others = args.filter((word, position) => !extra.includes(position) && word !== '--')
     const line = [...others, `--${command.optionForExtraWords}`, value].map(forShell).join(' ')
     return new UsageError(message, `write: putnext ${command.name} ${line}`)
   }
@@ -276,7 +276,7 @@ function extraWord(
       message,
       `put quotes around a value that has spaces, and write ${command.passThrough} after --`,
     )
-  const program = command.isPassThroughAlone ? places[0]! : at
+  const program = command.isPassThroughAlone ? positions[0]! : at
   const line = args.toSpliced(program, 0, '--').map(forShell).join(' ')
   return new UsageError(
     `-- is missing before the program "${args[program]}"`,

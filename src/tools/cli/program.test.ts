@@ -110,14 +110,14 @@ const TABLE = {
 
 const run = (line: string | readonly string[], options: RunOptions = {}): Promise<Said> =>
   runLine(TABLE, line, options)
-const json = (said: Said): Record<string, unknown> => JSON.parse(said.stdout) as Record<string, unknown>
+const json = (output: Said): Record<string, unknown> => JSON.parse(output.stdout) as Record<string, unknown>
 
 describe('cli/parse', () => {
   it('reads arguments, options of every type, and what belongs to another program', async () => {
-    const said = await run(
+    const output = await run(
       'echo here --json -c 3 -i 500ms --at - --module a --module=b -f and there -- ls -l',
     )
-    expect(json(said)).toMatchObject({
+    expect(json(output)).toMatchObject({
       ok: true,
       result: {
         where: 'here',
@@ -155,13 +155,13 @@ describe('cli/parse', () => {
     ['run in here -q ls', '-- is missing before the program "ls"', 'putnext run in here -q -- ls'],
     ['run in here a=1 ls', '"a=1" is one argument too many', 'put quotes around'],
   ])('%s: exit code 2, and says how it should be', async (line, message, hint) => {
-    const said = await run(line)
-    expect(said.code).toBe(2)
-    expect(said.stdout).toBe('')
-    expect(said.stderr).toContain(message)
-    expect(said.stderr).toContain(hint)
-    const told = json(await run(`${line} --json`))
-    expect(told).toMatchObject({ ok: false, exitCode: 2, error: { code: 'ERR_USAGE' } })
+    const output = await run(line)
+    expect(output.code).toBe(2)
+    expect(output.stdout).toBe('')
+    expect(output.stderr).toContain(message)
+    expect(output.stderr).toContain(hint)
+    const reported = json(await run(`${line} --json`))
+    expect(reported).toMatchObject({ ok: false, exitCode: 2, error: { code: 'ERR_USAGE' } })
   })
 
   it('takes global options in front of the command, and a negative number as a value', () => {
@@ -223,8 +223,8 @@ describe('cli/output', () => {
   })
 
   it('--json of a command that streams: a document a line', async () => {
-    const said = await run('stream --json')
-    expect(said.stdout).toBe('{"i":0}\n{"i":1}\n{"i":2}\n')
+    const output = await run('stream --json')
+    expect(output.stdout).toBe('{"i":0}\n{"i":1}\n{"i":2}\n')
   })
 
   it.each([
@@ -285,11 +285,11 @@ describe('cli/help', () => {
   })
 
   it('of a command: examples come first; it needs no arguments', async () => {
-    const said = await run('echo --help')
-    expect(said.code).toBe(0)
-    expect(said.stdout.indexOf('Examples:')).toBeLessThan(said.stdout.indexOf('Usage:'))
-    expect(said.stdout).toContain('Usage: putnext echo [options] WHERE [MORE...] -- COMMAND...')
-    expect(said.stdout).toContain('-c, --count N')
+    const output = await run('echo --help')
+    expect(output.code).toBe(0)
+    expect(output.stdout.indexOf('Examples:')).toBeLessThan(output.stdout.indexOf('Usage:'))
+    expect(output.stdout).toContain('Usage: putnext echo [options] WHERE [MORE...] -- COMMAND...')
+    expect(output.stdout).toContain('-c, --count N')
   })
 
   it('an example stays on one line, below its text, however long its path into the package is', () => {

@@ -60,8 +60,8 @@ const placesOf = ({ deviations }: Verdict): string[] =>
 
 describe('a simulated lab', () => {
   it('has a clean verdict, and says nothing of it', async () => {
-    const said = await putnext('lab up @lab.yaml --json --strict -q')
-    expect([said.code, said.stderr, resultOf(said).verdict]).toEqual([
+    const output = await putnext('lab up @lab.yaml --json --strict -q')
+    expect([output.code, output.stderr, resultOf(output).verdict]).toEqual([
       0,
       '',
       { deviations: [], lateness: [] },
@@ -94,13 +94,13 @@ describe('a simulated lab', () => {
   })
 
   it('leaves no time series of a run that a limit has failed', async () => {
-    const said = await putnext('lab record @lab.yaml --set noted=cap -o @capped.csv')
-    expect([said.code, readFileSync(at('capped.csv'), 'utf8')]).toEqual([1, ''])
+    const output = await putnext('lab record @lab.yaml --set noted=cap -o @capped.csv')
+    expect([output.code, readFileSync(at('capped.csv'), 'utf8')]).toEqual([1, ''])
   })
 
   it('keeps its deviations in a recording', async () => {
-    const said = await putnext('lab record @lab.yaml --set noted=late -o @lab.jsonl')
-    expect(said).toMatchObject({ code: 0, stderr: expect.stringMatching(WARNING) })
+    const output = await putnext('lab record @lab.yaml --set noted=late -o @lab.jsonl')
+    expect(output).toMatchObject({ code: 0, stderr: expect.stringMatching(WARNING) })
     const entries = readFileSync(at('lab.jsonl'), 'utf8').split('\n').map(readEntry)
     const last = entries.findLast(entry => entry?.type === 'finding' && entry.deviation)
     expect(last).toMatchObject({
@@ -113,11 +113,11 @@ describe('a simulated lab', () => {
   it.each(['--mode sim', '--mode inproc --seconds 1'])(
     'gives the deviations that it asks for in the result of a recording with %s',
     async options => {
-      const said = await putnext(
+      const output = await putnext(
         `lab record @asking.yaml ${options} --set noted=memory -o @asked.jsonl --json`,
       )
-      expect([said.code, placesOf(resultOf(said).verdict)]).toEqual([0, ['memory a']])
-      expect(said.stderr).not.toContain('probe')
+      expect([output.code, placesOf(resultOf(output).verdict)]).toEqual([0, ['memory a']])
+      expect(output.stderr).not.toContain('probe')
     },
   )
 })
@@ -149,10 +149,10 @@ it('marks the rows and points of a sweep, and judges finished runs again with --
       'meanMs' in row,
       'failed' in row,
     ])
-  const said = await putnext(line)
-  expect(resultOf(said)).toMatchObject({ failed: 1, deviating: 1 })
-  expect(placesOf(resultOf(said).verdict)).toEqual(['late a', 'cap a'])
-  expect(said.stderr).toMatch(/^warning: (a: probe: \d+ packets? noted\n {2}){2}hint: try less$/m)
+  const output = await putnext(line)
+  expect(resultOf(output)).toMatchObject({ failed: 1, deviating: 1 })
+  expect(placesOf(resultOf(output).verdict)).toEqual(['late a', 'cap a'])
+  expect(output.stderr).toMatch(/^warning: (a: probe: \d+ packets? noted\n {2}){2}hint: try less$/m)
   expect(cells()).toEqual([
     ['ok', true, false],
     ['late', true, false],
@@ -166,9 +166,9 @@ it('marks the rows and points of a sweep, and judges finished runs again with --
 })
 
 it('gives no figure of a play in real time in which something was skipped', async () => {
-  const said = await putnext('lab up @lab.yaml --mode inproc --set noted=skipped --play')
-  expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('"expect: [skipped]"') })
-  expect(said.stdout).not.toContain('ping a -> b:')
+  const output = await putnext('lab up @lab.yaml --mode inproc --set noted=skipped --play')
+  expect(output).toMatchObject({ code: 1, stderr: expect.stringContaining('"expect: [skipped]"') })
+  expect(output.stdout).not.toContain('ping a -> b:')
 })
 
 it('shows the verdict of a lab in real time, which lack of memory does not fail', async () => {

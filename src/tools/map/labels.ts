@@ -53,7 +53,7 @@ export interface PlacedLabel extends CentredBox {
 }
 
 /** The places around a cable or a segment, at a further distance. */
-function* placesAround(
+function* positionsAround(
   owner: CanvasLine | CentredBox,
   size: CanvasSize,
   further: number,
@@ -97,22 +97,27 @@ export function placeLabel(
     best === null || (best.cost >= CROSSED_COST && further < 100);
     further = further * 1.3 + 20
   )
-    for (const place of placesAround(owner, size, further)) {
+    for (const placement of positionsAround(owner, size, further)) {
       const beyond = Math.max(
-        (2 * Math.abs(place.x - frame.x) + size.width) / frame.width,
-        (2 * Math.abs(place.y - frame.y) + size.height) / frame.height,
+        (2 * Math.abs(placement.x - frame.x) + size.width) / frame.width,
+        (2 * Math.abs(placement.y - frame.y) + size.height) / frame.height,
       )
-      let cost = place.cost + Math.min(0.05, Math.max(0, beyond - 1) / 20)
-      if ((best !== null && cost >= best.cost) || boxes.some(box => covers(box, place))) continue
+      let cost = placement.cost + Math.min(0.05, Math.max(0, beyond - 1) / 20)
+      if ((best !== null && cost >= best.cost) || boxes.some(box => covers(box, placement))) continue
       // A label that is as near to another link would seem to belong to that.
-      const near = { x: place.x, y: place.y, width: size.width + CLEARANCE, height: size.height + CLEARANCE }
+      const near = {
+        x: placement.x,
+        y: placement.y,
+        width: size.width + CLEARANCE,
+        height: size.height + CLEARANCE,
+      }
       if (
         lines.some(line => line !== owner && crosses(line, near)) ||
-        ('from' in owner && crosses(owner, place))
+        ('from' in owner && crosses(owner, placement))
       )
         cost += CROSSED_COST
-      if (place.pointer.some(line => boxes.some(box => crosses(line, box)))) cost += CROSSED_COST
-      if (best === null || cost < best.cost) best = { ...place, cost }
+      if (placement.pointer.some(line => boxes.some(box => crosses(line, box)))) cost += CROSSED_COST
+      if (best === null || cost < best.cost) best = { ...placement, cost }
       if (cost === 0) return best
     }
   return best

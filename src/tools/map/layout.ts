@@ -229,7 +229,7 @@ function bestLayout(plans: readonly FloorPlan[], aspect: number, rooms: LabelRoo
     ...plan.measures,
     width: Math.ceil(bounds.width) + 2 * MARGIN,
     height: Math.ceil(bounds.height) + 2 * MARGIN,
-    places: new Map([...places].map(([id, place]) => [id, moved(place)])),
+    places: new Map([...places].map(([id, position]) => [id, moved(position)])),
     cables: cables.map(cable => ({ ...cable, ...movedLine(cable), middle: moved(cable.middle) })),
     trunks: new Map(trunks.map(([id, lines]) => [id, lines.map(movedLine)])),
     labels: new Map(

@@ -53,13 +53,13 @@ let isReloading = false
 effect(() => {
   if (now.value === null || now.value.timelineId === lab.timelineId || isReloading) return
   isReloading = true
-  const place: SavedViewState = {
+  const viewState: SavedViewState = {
     plumbed: plumbed.peek(),
     step: lessonStep.peek(),
     presents: isPresenting.peek(),
     showsConnections: showsConnections.peek(),
   }
-  history.replaceState(now.value.code === undefined ? null : place, '')
+  history.replaceState(now.value.code === undefined ? null : viewState, '')
   void untracked(handOverCaptures).then(() => location.reload())
 })
 addEventListener('keydown', event => {

@@ -10,7 +10,7 @@ interface Tick {
 
 export interface PlotAxis {
   /** Maps a value to a coordinate. */
-  readonly place: (value: number) => number
+  readonly position: (value: number) => number
   readonly ticks: readonly Tick[]
   readonly isLog: boolean
 }
@@ -49,12 +49,12 @@ export function axisOf(given: readonly number[], span: Span, options: AxisOption
   const { text = tickText, at } = options
   const hasZero = positive.length < values.length
   const axis = isLog ? logAxis(positive, hasZero, span, at) : linearAxis(values, span, options)
-  const ticks = axis.steps.map(value => ({ at: axis.place(value), text: text(value) }))
-  return { place: axis.place, ticks: thinned(ticks, span), isLog }
+  const ticks = axis.steps.map(value => ({ at: axis.position(value), text: text(value) }))
+  return { position: axis.position, ticks: thinned(ticks, span), isLog }
 }
 
 interface Scale {
-  readonly place: (value: number) => number
+  readonly position: (value: number) => number
   /** Values of the ticks. */
   readonly steps: readonly number[]
 }
@@ -64,7 +64,7 @@ function linearAxis(values: readonly number[], [from, to]: Span, { at, isBinary 
   const low = Math.min(0, ...values)
   const high = Math.max(0, ...values) || (low < 0 ? 0 : 1)
   const steps = at ?? roundTicks(low, high, TICKS_MAX, isBinary)
-  return { place: value => from + ((value - low) / (high - low)) * (to - from), steps }
+  return { position: value => from + ((value - low) / (high - low)) * (to - from), steps }
 }
 
 /** Round numbers in equal steps, which divide the range into at most `parts`. */
@@ -94,7 +94,7 @@ function logAxis(
   const scale = (to - start) / Math.log(high / low)
   const steps = at ?? all.filter(step => step >= low && step <= high)
   return {
-    place: value => (value > 0 ? start + Math.log(value / low) * scale : from),
+    position: value => (value > 0 ? start + Math.log(value / low) * scale : from),
     steps: hasZero ? [0, ...steps] : steps,
   }
 }

@@ -54,7 +54,7 @@ function stepsOf({ counts, flows }: Curve, x: PlotAxis, y: PlotAxis): string {
   let done = 0
   for (const [ms, count] of [...counts].sort(([a], [b]) => a - b)) {
     done += count
-    heights.set(Math.round(x.place(ms)), y.place(done / flows))
+    heights.set(Math.round(x.position(ms)), y.position(done / flows))
   }
   const [start = AREA.left] = heights.keys()
   const steps = [...heights].map(([at, height]) => `H${at}V${units(height)}`)

@@ -48,8 +48,11 @@ function layOut(
   )
   const inset = Math.max(AREA.inset, (barred.length * BAR_STEP) / 4)
   const x = xAxisOf(own, others, AREA.left + inset, AREA.right - inset, (series.length + 2) * BAR_STEP)
-  const places = [...new Set(own.map(x.place))].sort((a, b) => a - b)
-  const gap = places.reduce((least, at, i) => Math.min(least, at - (places[i - 1] ?? -Infinity)), Infinity)
+  const positions = [...new Set(own.map(x.position))].sort((a, b) => a - b)
+  const gap = positions.reduce(
+    (least, at, i) => Math.min(least, at - (positions[i - 1] ?? -Infinity)),
+    Infinity,
+  )
   const moved = x.scale === 'categories' ? series : barred
   const step =
     x.scale === 'categories'
@@ -87,7 +90,7 @@ function drawSeries(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setti
   const unknown = series.unknown.get(plot.figure) ?? new Set()
   const isOwn = series.beside === null
   const colour = COLOURS[style % COLOURS.length]!
-  const up = (value: number): number => Math.min(AREA.bottom, y.place(value))
+  const up = (value: number): number => Math.min(AREA.bottom, y.position(value))
   const shape = (left: number, top: number): string =>
     element('path', {
       d: Object.values(SHAPES)[style % Object.keys(SHAPES).length],
@@ -104,9 +107,9 @@ function drawSeries(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setti
   let path = `M${AREA.left} ${legendY(row)}h28`
   let isJoined = false
   for (const value of [...(isOwn ? all.xValuesOf(plot) : [...points.keys(), ...unknown])].sort(
-    (a, b) => x.place(a) - x.place(b),
+    (a, b) => x.position(a) - x.position(b),
   )) {
-    const [point, at] = [points.get(value), x.place(value) + shift]
+    const [point, at] = [points.get(value), x.position(value) + shift]
     const count = point?.count ?? 0
     if (unknown.has(value)) annotate('unknown', at, AREA.top + 4, '↑', 'middle')
     else if (isOwn && count < all.seeds) {

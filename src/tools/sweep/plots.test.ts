@@ -73,7 +73,7 @@ describe('sweep/plots', () => {
     const values = text.split(' ')
     const axis = xAxisOf(values, [], 0, 100)
     expect(axis.scale).toBe(scale)
-    expect(axis.place(values[1]!)).toBeCloseTo(second)
+    expect(axis.position(values[1]!)).toBeCloseTo(second)
   })
 
   const plotsOf = (lists: Record<string, string>): SweepPlots =>

@@ -11,7 +11,7 @@ export interface XAxis extends Pick<PlotAxis, 'ticks'> {
   readonly scale: 'linear' | 'log' | 'categories'
   /** Coordinate of its end. Categories lengthen an axis until all their names fit. */
   readonly end: number
-  place(value: string): number
+  position(value: string): number
 }
 
 const parseFraction = (text: string): number =>
@@ -29,9 +29,9 @@ function readerOf(values: readonly string[]): ((text: string) => number) | null 
 function categories(values: readonly string[], from: number, to: number, room: number): XAxis {
   const least = Math.max(room, (to - from) / values.length)
   const step = values.reduce((most, value) => Math.max(most, textWidth(value)), least)
-  const place = (value: string): number => from + (values.indexOf(value) + 0.5) * step
-  const ticks = values.map(text => ({ at: place(text), text }))
-  return { scale: 'categories', end: from + values.length * step, place, ticks }
+  const position = (value: string): number => from + (values.indexOf(value) + 0.5) * step
+  const ticks = values.map(text => ({ at: position(text), text }))
+  return { scale: 'categories', end: from + values.length * step, position, ticks }
 }
 
 /**
@@ -58,6 +58,6 @@ export function xAxisOf(
   const isEven = at.length > 2 && at[1]! - at[0]! >= (at.at(-1)! - at.at(-2)!) / 2
   const log = !isEven && low >= 0 && high / least >= LOG_RATIO
   const text = (value: number): string => texts.get(value) ?? ''
-  const { place, ticks } = axisOf([low, least, high], [from, to], { log, at, text })
-  return { scale: log ? 'log' : 'linear', end: to, place: value => place(read(value)), ticks }
+  const { position, ticks } = axisOf([low, least, high], [from, to], { log, at, text })
+  return { scale: log ? 'log' : 'linear', end: to, position: value => position(read(value)), ticks }
 }

@@ -8,9 +8,9 @@ import { BARE_ACK, type EventTable, FAULT, LINK, PACKET, SENT } from './event-ta
 import type { Lanes } from './lanes.ts'
 import { Lookback } from './lookback.ts'
 import { findsNeighbours } from './packet/replies.ts'
+import { effectsBetween, interfacesBetween, type SeenExit } from './path-faults.ts'
 import type { DroppingModule, Samples } from './samples.ts'
 import type { PacketPorts } from './traffic.ts'
-import { effectsBetween, interfacesBetween, type SeenExit } from './way.ts'
 
 const CAUSES_MAX = 24
 const DEPTH_MAX = 10
@@ -23,7 +23,7 @@ export const PROMPT_US = 10_000
 const TRAVEL_US = 2_000_000
 
 /** Time after its sending in which a module is taken to have dropped a packet, in µs. */
-const ON_WAY_US = 500_000
+const IN_FLIGHT_US = 500_000
 
 export interface KnownEvents {
   readonly outline: Outline
@@ -42,28 +42,28 @@ export class CauseList {
   readonly back: Lookback
   readonly causes: Cause[] = []
   private readonly seen: Set<number>
-  private readonly explain: (place: number, depth: number) => void
+  private readonly explain: (index: number, depth: number) => void
 
   /** @param explain - adds the causes of a cause */
-  constructor(known: KnownEvents, place: number, explain: (place: number, depth: number) => void) {
+  constructor(known: KnownEvents, index: number, explain: (index: number, depth: number) => void) {
     this.known = known
     this.back = new Lookback(known.table)
-    this.seen = new Set([place])
+    this.seen = new Set([index])
     this.explain = explain
   }
 
   /** @returns false for an event that is not kept, is listed already, or finds no room */
-  note(place: number, depth: number, link: string, isProved: boolean): boolean {
-    if (place < 0 || this.seen.has(place) || depth > DEPTH_MAX || this.causes.length >= CAUSES_MAX)
+  note(index: number, depth: number, link: string, isProved: boolean): boolean {
+    if (index < 0 || this.seen.has(index) || depth > DEPTH_MAX || this.causes.length >= CAUSES_MAX)
       return false
-    this.seen.add(place)
-    this.causes.push({ event: this.known.describer.show(place), depth, link, isProved })
+    this.seen.add(index)
+    this.causes.push({ event: this.known.describer.show(index), depth, link, isProved })
     return true
   }
 
   /** Notes a cause, and then its causes. */
-  pursue(place: number, depth: number, link: string, isProved: boolean): void {
-    if (this.note(place, depth, link, isProved)) this.explain(place, depth + 1)
+  pursue(index: number, depth: number, link: string, isProved: boolean): void {
+    if (this.note(index, depth, link, isProved)) this.explain(index, depth + 1)
   }
 
   /** True if all steps are proved that led to the causes that are now noted at a depth. */
@@ -111,12 +111,14 @@ export class CauseList {
   }
 
   /** The modules on the way of a lost packet that dropped packets at its time. Faults and ARP have their own events. */
-  droppingModules(from: string, to: string, place: number): DroppingModule[] {
+  droppingModules(from: string, to: string, index: number): DroppingModule[] {
     const { outline, table, samples } = this.known
-    const us = table.columns.us[place]!
-    return interfacesBetween(outline, from, to, this.exitsAround(place, from, to))
+    const us = table.columns.us[index]!
+    return interfacesBetween(outline, from, to, this.exitsAround(index, from, to))
       .flatMap(({ node, interfaces }) =>
-        samples.droppingModules(node, us, us + ON_WAY_US).filter(({ stream }) => interfaces.includes(stream)),
+        samples
+          .droppingModules(node, us, us + IN_FLIGHT_US)
+          .filter(({ stream }) => interfaces.includes(stream)),
       )
       .filter(({ module }) => module !== 'impair' && module !== 'ether')
       .slice(0, SIBLINGS_MAX)
@@ -126,10 +128,10 @@ export class CauseList {
    * Finds each node's sending of packets to `to` that is nearest to an event. Routers may spread connections over
    * several ways, so for a packet only those of its own connection count.
    */
-  private exitsAround(place: number, from: string, to: string): SeenExit {
+  private exitsAround(index: number, from: string, to: string): SeenExit {
     const { table, lanes } = this.known
     const { us, kind, peer, subject, link } = table.columns
-    const isOfPacket = kind[place] === PACKET
+    const isOfPacket = kind[index] === PACKET
     const toLane = lanes.ofNode(to)
     // These searches must not use up the steps of the search for causes.
     const search = new Lookback(table)
@@ -138,10 +140,10 @@ export class CauseList {
       const isSending = (at: number): boolean =>
         search.isPacket(at, lane, SENT) &&
         peer[at] === toLane &&
-        (!isOfPacket || subject[at] === subject[place])
-      const untilUs = node === from ? us[place]! : us[place]! + TRAVEL_US
-      const next = search.next(place - 1, untilUs, isSending)
-      const sending = next >= 0 ? next : search.since(place, us[place]! - TRAVEL_US, isSending)
+        (!isOfPacket || subject[at] === subject[index])
+      const untilUs = node === from ? us[index]! : us[index]! + TRAVEL_US
+      const next = search.next(index - 1, untilUs, isSending)
+      const sending = next >= 0 ? next : search.since(index, us[index]! - TRAVEL_US, isSending)
       return sending < 0 ? undefined : table.texts.texts[link[sending]!]
     }
   }
@@ -150,17 +152,17 @@ export class CauseList {
    * The latest step, fault or received data of the event's node, if it came just before. The search for a neighbour's
    * address goes on beside all else, so its events only set each other off.
    */
-  triggerOf(place: number): number {
+  triggerOf(index: number): number {
     const { table } = this.known
     const { lane, us, flags, kind } = table.columns
     const isOfLink = (at: number): boolean =>
       kind[at] === LINK || (kind[at] === PACKET && findsNeighbours(table.headAt(at)))
-    const wanted = isOfLink(place)
+    const wanted = isOfLink(index)
     const isTrigger = (at: number): boolean =>
-      lane[at] === lane[place] &&
+      lane[at] === lane[index] &&
       (flags[at]! & (SENT | BARE_ACK)) === 0 &&
       kind[at]! <= FAULT &&
       isOfLink(at) === wanted
-    return this.back.since(place, us[place]! - PROMPT_US, isTrigger)
+    return this.back.since(index, us[index]! - PROMPT_US, isTrigger)
   }
 }

@@ -40,71 +40,71 @@ export class Describer {
     return Math.max(0, Math.round(us - this.startUs) / 1e6) || 0
   }
 
-  laneAt(place: number): string {
-    return this.lanes.names[this.table.columns.lane[place]!]!
+  laneAt(index: number): string {
+    return this.lanes.names[this.table.columns.lane[index]!]!
   }
 
-  isLost(place: number): boolean {
-    return this.packets.isLost(place, this.endUs)
+  isLost(index: number): boolean {
+    return this.packets.isLost(index, this.endUs)
   }
 
-  show(place: number): ShownEvent {
+  show(index: number): ShownEvent {
     const { table } = this
     const { columns } = table
-    const entry = table.entryAt(place)
-    const subject = table.texts.texts[columns.subject[place]!]!
-    const sender = table.senderOf(place)
+    const entry = table.entryAt(index)
+    const subject = table.texts.texts[columns.subject[index]!]!
+    const sender = table.senderOf(index)
     return {
-      id: table.first + place,
-      seconds: this.secondsOf(columns.us[place]!),
-      lane: this.laneAt(place),
-      kind: EVENT_KINDS[columns.kind[place]!]!,
-      text: entry === null ? this.packetText(place) : this.entryText(entry),
+      id: table.first + index,
+      seconds: this.secondsOf(columns.us[index]!),
+      lane: this.laneAt(index),
+      kind: EVENT_KINDS[columns.kind[index]!]!,
+      text: entry === null ? this.packetText(index) : this.entryText(entry),
       ...(subject !== '' && (entry === null ? { connection: subject } : { key: subject })),
       ...(sender >= 0 && { from: { id: table.first + sender, lane: this.laneAt(sender) } }),
       ...(entry?.type === 'mark' && entry.role?.[1] != null && { role: entry.role[1] }),
-      ...(this.isLost(place) && { isLost: true }),
-      ...(table.has(place, REPEATED) && { isRetransmission: true }),
+      ...(this.isLost(index) && { isLost: true }),
+      ...(table.has(index, REPEATED) && { isRetransmission: true }),
       ...(entry?.type === 'finding' && { isProblem: entry.isProblem }),
       ...(entry?.type === 'finding' && entry.isWarning && { isWarning: true }),
     }
   }
 
-  detailsOf(place: number): PacketFieldList {
+  detailsOf(index: number): PacketFieldList {
     const { table } = this
-    const entry = table.entryAt(place)
+    const entry = table.entryAt(index)
     if (entry === null)
-      return [['interface', table.texts.texts[table.columns.link[place]!]!], ...this.dissectAt(place).fields]
+      return [['interface', table.texts.texts[table.columns.link[index]!]!], ...this.dissectAt(index).fields]
     if (entry.type !== 'mark' || entry.role === undefined) return []
     return [[`role in ${entry.role[0]}`, entry.role[1] ?? 'none']]
   }
 
-  /** @param place - of a packet */
-  dissectAt(place: number): PayloadWords {
+  /** @param index - of a packet */
+  dissectAt(index: number): PayloadWords {
     const { table } = this
-    const call = follow(table.columns.call, place)
-    return dissect(table.headAt(place), call < 0 ? null : table.headAt(call))
+    const call = follow(table.columns.call, index)
+    return dissect(table.headAt(index), call < 0 ? null : table.headAt(call))
   }
 
-  private packetText(place: number): string {
+  private packetText(index: number): string {
     const { table, lanes } = this
-    const head = table.headAt(place)
+    const head = table.headAt(index)
     const [from, to] = [lanes.nameOf(head.source), lanes.nameOf(head.destination)]
-    const summary = this.summaryAt(place)
+    const summary = this.summaryAt(index)
     // A request is for all on the link, and one that probes has no source.
     if (head.protocol === ARP && !isArpReply(head)) {
-      const sender = table.senderOf(place)
-      return table.has(place, SENT) ? summary : `from ${sender < 0 ? from : this.laneAt(sender)}: ${summary}`
+      const sender = table.senderOf(index)
+      return table.has(index, SENT) ? summary : `from ${sender < 0 ? from : this.laneAt(sender)}: ${summary}`
     }
-    if (table.has(place, PASSED_ON)) return `to ${to}, from ${from}: ${summary}`
-    if (table.has(place, SENT)) return `to ${to}${table.has(place, REPEATED) ? ' again' : ''}: ${summary}`
-    return `from ${from}${to === this.laneAt(place) ? '' : `, for ${to}`}: ${summary}`
+    if (table.has(index, PASSED_ON)) return `to ${to}, from ${from}: ${summary}`
+    if (table.has(index, SENT)) return `to ${to}${table.has(index, REPEATED) ? ' again' : ''}: ${summary}`
+    return `from ${from}${to === this.laneAt(index) ? '' : `, for ${to}`}: ${summary}`
   }
 
   /** `putnext ping` runs ping(8) anew for each request of a kernel host, so only their identifiers differ. */
-  private summaryAt(place: number): string {
-    const { summary } = this.dissectAt(place)
-    const head = this.table.headAt(place)
+  private summaryAt(index: number): string {
+    const { summary } = this.dissectAt(index)
+    const head = this.table.headAt(index)
     const pinger = summary === 'ping 1' ? head.source : summary === 'ping reply 1' ? head.destination : ''
     return this.lanes.isOfKernel(pinger) ? `${summary}, id ${pingIdOf(head)}` : summary
   }

@@ -95,9 +95,9 @@ const makeColumns = (room: number) => ({
 export type EventColumns = ReturnType<typeof makeColumns>
 
 /** The place to which a column of distances leads; -1 for none, and for an event that is no longer kept. */
-export function follow(distances: Int32Array, place: number): number {
-  const distance = distances[place]!
-  return distance === 0 || distance > place ? -1 : place - distance
+export function follow(distances: Int32Array, index: number): number {
+  const distance = distances[index]!
+  return distance === 0 || distance > index ? -1 : index - distance
 }
 
 export class EventTable {
@@ -124,18 +124,18 @@ export class EventTable {
 
   /** @returns the place; its other columns are 0 */
   addPacket(us: number, lane: number, { head, bytes }: PacketEntry): number {
-    const place = this.add(us, lane, PACKET)
-    this.keep(place, head, 'base64', Math.min(head.length, HEAD_BYTES_MAX))
-    this.columns.size[place] = bytes
-    return place
+    const index = this.add(us, lane, PACKET)
+    this.keep(index, head, 'base64', Math.min(head.length, HEAD_BYTES_MAX))
+    this.columns.size[index] = bytes
+    return index
   }
 
   /** @param json - of a {@link KeptEntry}; it must pass {@link fitsBlock} @returns the place */
   addEntry(us: number, lane: number, kind: number, key: string, json: string): number {
-    const place = this.add(us, lane, kind)
-    this.keep(place, json, 'utf8', Math.min(json.length * 3, BODY_BYTES_MAX - 1))
-    if (key !== '') this.columns.subject[place] = this.texts.numberOf(key)
-    return place
+    const index = this.add(us, lane, kind)
+    this.keep(index, json, 'utf8', Math.min(json.length * 3, BODY_BYTES_MAX - 1))
+    if (key !== '') this.columns.subject[index] = this.texts.numberOf(key)
+    return index
   }
 
   private add(us: number, lane: number, kind: number): number {
@@ -144,56 +144,56 @@ export class EventTable {
       this.forget(Math.ceil(this.length / 4))
     if (this.length === this.columns.us.length) this.moveColumns(Math.min(this.capacity, this.length * 2), 0)
     const { columns } = this
-    const place = this.length++
-    columns.us[place] = us
-    columns.lane[place] = lane
-    columns.kind[place] = kind
-    this.noteKind(place)
-    return place
+    const index = this.length++
+    columns.us[index] = us
+    columns.lane[index] = lane
+    columns.kind[index] = kind
+    this.noteKind(index)
+    return index
   }
 
-  has(place: number, flag: number): boolean {
-    return (this.columns.flags[place]! & flag) !== 0
+  has(index: number, flag: number): boolean {
+    return (this.columns.flags[index]! & flag) !== 0
   }
 
-  setFlag(place: number, flag: number): void {
-    this.columns.flags[place]! |= flag
+  setFlag(index: number, flag: number): void {
+    this.columns.flags[index]! |= flag
   }
 
-  /** The place of the event that sent to the one at `place`; -1 for none. */
-  senderOf(place: number): number {
-    return follow(this.columns.from, place)
+  /** The place of the event that sent to the one at `index`; -1 for none. */
+  senderOf(index: number): number {
+    return follow(this.columns.from, index)
   }
 
-  /** @param place - of a packet */
-  headAt(place: number): PacketHead {
-    return new PacketHead(this.bodyAt(place), this.columns.size[place]!)
+  /** @param index - of a packet */
+  headAt(index: number): PacketHead {
+    return new PacketHead(this.bodyAt(index), this.columns.size[index]!)
   }
 
   /** @returns null for a packet */
-  entryAt(place: number): KeptEntry | null {
-    return this.columns.kind[place] === PACKET ? null : JSON.parse(decoder.decode(this.bodyAt(place)))
+  entryAt(index: number): KeptEntry | null {
+    return this.columns.kind[index] === PACKET ? null : JSON.parse(decoder.decode(this.bodyAt(index)))
   }
 
   /** @returns null for another event, and for the place -1 */
-  markAt(place: number): KeptMark | null {
-    return this.columns.kind[place]! < PACKET ? (this.entryAt(place) as KeptMark) : null
+  markAt(index: number): KeptMark | null {
+    return this.columns.kind[index]! < PACKET ? (this.entryAt(index) as KeptMark) : null
   }
 
-  private noteKind(place: number): void {
-    const bit = 1 << this.columns.kind[place]!
+  private noteKind(index: number): void {
+    const bit = 1 << this.columns.kind[index]!
     this.kindBits |= bit
-    this.stretchKinds[Math.floor(place / STRETCH)]! |= bit
+    this.stretchKinds[Math.floor(index / STRETCH)]! |= bit
   }
 
-  private bodyAt(place: number): Uint8Array {
-    const position = this.columns.body[place]!
+  private bodyAt(index: number): Uint8Array {
+    const position = this.columns.body[index]!
     const number = Math.floor(position / BODY_BYTES_MAX)
     const at = position - number * BODY_BYTES_MAX
-    return new Uint8Array(this.blocks[number - this.firstBlock]!, at, this.columns.bodyBytes[place]!)
+    return new Uint8Array(this.blocks[number - this.firstBlock]!, at, this.columns.bodyBytes[index]!)
   }
 
-  private keep(place: number, body: string, encoding: 'base64' | 'utf8', bytesMax: number): void {
+  private keep(index: number, body: string, encoding: 'base64' | 'utf8', bytesMax: number): void {
     let blocksEnd = (this.firstBlock + this.blocks.length) * BODY_BYTES_MAX
     if (this.bodyEnd + bytesMax >= blocksEnd) {
       const buffer = new ArrayBuffer(BODY_BYTES_MAX)
@@ -203,8 +203,8 @@ export class EventTable {
       blocksEnd += BODY_BYTES_MAX
     }
     const bytes = this.writer.write(body, BODY_BYTES_MAX - (blocksEnd - this.bodyEnd), bytesMax, encoding)
-    this.columns.body[place] = this.bodyEnd
-    this.columns.bodyBytes[place] = bytes
+    this.columns.body[index] = this.bodyEnd
+    this.columns.bodyBytes[index] = bytes
     this.bodyEnd += bytes
   }
 
@@ -223,15 +223,15 @@ export class EventTable {
     this.first += count
     this.length -= count
     this.stretchKinds.fill(0)
-    for (let place = 0; place < this.length; place++) this.noteKind(place)
+    for (let index = 0; index < this.length; index++) this.noteKind(index)
     const { texts } = this.texts
     const renumbered = new Int32Array(texts.length).fill(-1)
     this.texts = new TextNumbers()
     for (const column of [this.columns.subject, this.columns.link])
-      for (let place = 0; place < this.length; place++) {
-        const old = column[place]!
+      for (let index = 0; index < this.length; index++) {
+        const old = column[index]!
         if (renumbered[old] === -1) renumbered[old] = this.texts.numberOf(texts[old]!)
-        column[place] = renumbered[old]!
+        column[index] = renumbered[old]!
       }
   }
 }

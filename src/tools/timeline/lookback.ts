@@ -8,7 +8,7 @@ const STEPS_MAX = 600_000
 /** Most events that a search for all returns. */
 const FOUND_MAX = 10_000
 
-type PlaceTest = (place: number) => boolean
+type IndexPredicate = (index: number) => boolean
 
 export class Lookback {
   private readonly table: EventTable
@@ -19,62 +19,68 @@ export class Lookback {
   }
 
   /** The latest place between two others that passes a test; -1 for none. */
-  latest(before: number, after: number, test: PlaceTest): number {
+  latest(before: number, after: number, test: IndexPredicate): number {
     const end = Math.max(after, before - 1 - Math.min(SEARCH_STEPS_MAX, this.stepsLeft))
-    let place = before - 1
-    while (place > end && !test(place)) place--
-    this.stepsLeft -= before - 1 - place
-    return place > end ? place : -1
+    let index = before - 1
+    while (index > end && !test(index)) index--
+    this.stepsLeft -= before - 1 - index
+    return index > end ? index : -1
   }
 
   /** As {@link latest}, among the events since a time. */
-  since(before: number, sinceUs: number, test: PlaceTest): number {
+  since(before: number, sinceUs: number, test: IndexPredicate): number {
     const { us } = this.table.columns
-    const place = this.latest(before, -1, at => us[at]! < sinceUs || test(at))
-    return place >= 0 && us[place]! >= sinceUs ? place : -1
+    const index = this.latest(before, -1, at => us[at]! < sinceUs || test(at))
+    return index >= 0 && us[index]! >= sinceUs ? index : -1
   }
 
   /** As {@link latest}, with a dear test, which at most `count` candidates take. */
-  read(before: number, after: number, isCandidate: PlaceTest, test: PlaceTest, count: number): number {
+  read(
+    before: number,
+    after: number,
+    isCandidate: IndexPredicate,
+    test: IndexPredicate,
+    count: number,
+  ): number {
     let left = count
-    const place = this.latest(before, after, at => isCandidate(at) && (--left < 0 || test(at)))
-    return left < 0 ? -1 : place
+    const index = this.latest(before, after, at => isCandidate(at) && (--left < 0 || test(at)))
+    return left < 0 ? -1 : index
   }
 
   /** The first place after one that passes a test, up to a time; -1 for none. */
-  next(after: number, untilUs: number, test: PlaceTest): number {
+  next(after: number, untilUs: number, test: IndexPredicate): number {
     const { columns, length } = this.table
     const end = Math.min(length, after + 1 + Math.min(SEARCH_STEPS_MAX, this.stepsLeft))
-    let place = after + 1
-    while (place < end && columns.us[place]! <= untilUs && !test(place)) place++
-    this.stepsLeft -= place - after - 1
-    return place < end && columns.us[place]! <= untilUs ? place : -1
+    let index = after + 1
+    while (index < end && columns.us[index]! <= untilUs && !test(index)) index++
+    this.stepsLeft -= index - after - 1
+    return index < end && columns.us[index]! <= untilUs ? index : -1
   }
 
   /** All places between two others that pass a test, the latest first. */
-  all(before: number, after: number, test: PlaceTest, most = FOUND_MAX): number[] {
-    const places: number[] = []
-    this.latest(before, after, place => test(place) && places.push(place) === most)
-    return places
+  all(before: number, after: number, test: IndexPredicate, most = FOUND_MAX): number[] {
+    const indexes: number[] = []
+    this.latest(before, after, index => test(index) && indexes.push(index) === most)
+    return indexes
   }
 
   /** @param direction - `SENT`, or 0 for a received packet */
-  isPacket(place: number, lane: number, direction: number): boolean {
+  isPacket(index: number, lane: number, direction: number): boolean {
     const { columns } = this.table
     return (
-      columns.lane[place] === lane &&
-      columns.kind[place] === PACKET &&
-      (columns.flags[place]! & SENT) === direction
+      columns.lane[index] === lane &&
+      columns.kind[index] === PACKET &&
+      (columns.flags[index]! & SENT) === direction
     )
   }
 
   /** True for a packet between two nodes that has a payload. */
-  isData(place: number, lane: number, peer: number, direction: number): boolean {
+  isData(index: number, lane: number, peer: number, direction: number): boolean {
     const { table } = this
     return (
-      this.isPacket(place, lane, direction) &&
-      table.columns.peer[place] === peer &&
-      table.has(place, HAS_PAYLOAD)
+      this.isPacket(index, lane, direction) &&
+      table.columns.peer[index] === peer &&
+      table.has(index, HAS_PAYLOAD)
     )
   }
 

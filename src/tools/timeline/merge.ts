@@ -123,13 +123,13 @@ export class EntryMerger {
   }
 
   private addSending(entry: PacketEntry, reporter: Reporter, us: number): number {
-    const place = this.sent.addPacket(us, reporter.lane, entry)
-    const head = this.sent.headAt(place)
-    this.sent.columns.size[place] = head.size
-    this.sentPackets.add(place, head)
+    const index = this.sent.addPacket(us, reporter.lane, entry)
+    const head = this.sent.headAt(index)
+    this.sent.columns.size[index] = head.size
+    this.sentPackets.add(index, head)
     const { source } = head
     this.sources.set(source, this.sources.get(source) ?? reporter)
-    return this.sent.first + place
+    return this.sent.first + index
   }
 
   /** @returns the id of the sending of a received packet; -1 for none */
@@ -138,7 +138,7 @@ export class EntryMerger {
     const found =
       this.sentPackets.withBytesOf(received, reporter.lane, us) ??
       this.sentPackets.withSequenceOf(received, us)
-    return found === null ? -1 : this.sent.first + found.place
+    return found === null ? -1 : this.sent.first + found.index
   }
 
   private lacksSending(one: Waiting): boolean {

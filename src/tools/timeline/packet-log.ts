@@ -68,66 +68,66 @@ export class PacketLog {
 
   add(entry: PacketEntry, lane: number): void {
     const { table, ends } = this
-    const place = table.addPacket(entry.us, lane, entry)
-    const head = table.headAt(place)
+    const index = table.addPacket(entry.us, lane, entry)
+    const head = table.headAt(index)
     const { columns } = table
     ends.find(head)
-    columns.subject[place] = ends.connection
-    columns.size[place] = head.size
-    columns.link[place] = table.texts.numberOf(entry.link)
-    columns.peer[place] = entry.isSent ? ends.destinationLane : ends.sourceLane
-    if (head.isBareAck) table.setFlag(place, BARE_ACK)
-    if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(place, HAS_PAYLOAD)
-    this.tieToCall(place, head)
-    if (entry.isSent) this.addSending(place, head, lane)
-    else this.tieToSending(place, head)
-    if (head.isTcp) this.transfers.addSegment(place, head)
+    columns.subject[index] = ends.connection
+    columns.size[index] = head.size
+    columns.link[index] = table.texts.numberOf(entry.link)
+    columns.peer[index] = entry.isSent ? ends.destinationLane : ends.sourceLane
+    if (head.isBareAck) table.setFlag(index, BARE_ACK)
+    if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(index, HAS_PAYLOAD)
+    this.tieToCall(index, head)
+    if (entry.isSent) this.addSending(index, head, lane)
+    else this.tieToSending(index, head)
+    if (head.isTcp) this.transfers.addSegment(index, head)
   }
 
-  private addSending(place: number, head: PacketHead, lane: number): void {
+  private addSending(index: number, head: PacketHead, lane: number): void {
     const { table } = this
     const owner = this.ends.sourceLane
-    table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
-    const origin = table.has(place, PASSED_ON) ? this.latestFrom(lane, owner) : 0
-    if (origin > table.first) table.columns.origin[place] = table.first + place - origin
-    this.sentPackets.add(place, head)
+    table.setFlag(index, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
+    const origin = table.has(index, PASSED_ON) ? this.latestFrom(lane, owner) : 0
+    if (origin > table.first) table.columns.origin[index] = table.first + index - origin
+    this.sentPackets.add(index, head)
   }
 
   /** True for a sent packet that its destination would have reported by `nowUs`, had it arrived. */
-  isLost(place: number, nowUs: number): boolean {
+  isLost(index: number, nowUs: number): boolean {
     const { flags, peer, lane, us } = this.table.columns
-    if ((flags[place]! & (SENT | MAY_HAVE_ARRIVED)) !== SENT) return false
-    if (peer[place] === 0 || peer[place] === lane[place]) return false
-    const dueUs = us[place]! + LOST_US
-    return dueUs < nowUs && !this.blind[peer[place]!]!.overlaps(us[place]!, dueUs)
+    if ((flags[index]! & (SENT | MAY_HAVE_ARRIVED)) !== SENT) return false
+    if (peer[index] === 0 || peer[index] === lane[index]) return false
+    const dueUs = us[index]! + LOST_US
+    return dueUs < nowUs && !this.blind[peer[index]!]!.overlaps(us[index]!, dueUs)
   }
 
-  private tieToCall(place: number, head: PacketHead): void {
+  private tieToCall(index: number, head: PacketHead): void {
     const start = rpcStartOf(head)
     if (start === null) return
     const { first, columns } = this.table
     const { lane, subject } = columns
     const key =
       start.xid ^
-      Math.imul(lane[place]!, 0x9e37_79b1) ^
-      Math.imul(columns.peer[place]! + ((head.sourcePort + head.destinationPort) << 10), 0x2c1b_3c6d)
-    if (start.isCall) return this.calls.set(key, first + place)
+      Math.imul(lane[index]!, 0x9e37_79b1) ^
+      Math.imul(columns.peer[index]! + ((head.sourcePort + head.destinationPort) << 10), 0x2c1b_3c6d)
+    if (start.isCall) return this.calls.set(key, first + index)
     const call = (this.calls.get(key) ?? -1) - first
-    if (call >= 0 && lane[call] === lane[place] && subject[call] === subject[place])
-      columns.call[place] = place - call
+    if (call >= 0 && lane[call] === lane[index] && subject[call] === subject[index])
+      columns.call[index] = index - call
   }
 
-  private tieToSending(place: number, head: PacketHead): void {
+  private tieToSending(index: number, head: PacketHead): void {
     const { columns } = this.table
-    const lane = columns.lane[place]!
-    const peer = columns.peer[place]!
-    const us = columns.us[place]!
+    const lane = columns.lane[index]!
+    const peer = columns.peer[index]!
+    const us = columns.us[index]!
     const found = this.sentPackets.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
     if (found !== null) {
-      columns.from[place] = place - found.place
-      this.noteArrival(lane, found.place)
-      this.noteArrival(lane, follow(columns.origin, found.place))
-      if (found.hasCopies) this.table.setFlag(place, SENT_REPEATEDLY)
+      columns.from[index] = index - found.index
+      this.noteArrival(lane, found.index)
+      this.noteArrival(lane, follow(columns.origin, found.index))
+      if (found.hasCopies) this.table.setFlag(index, SENT_REPEATEDLY)
     } else if (peer !== 0 && peer !== lane && !this.blind[peer]!.overlaps(us, us)) {
       // The packet changed on its way, or its sending is reported late. That sending must not count as lost.
       this.blind[lane]!.add(us, us + LOST_US)
@@ -145,7 +145,7 @@ export class PacketLog {
     const found = this.sentPackets.withSequenceOf(head, us)
     if (found === null) return null
     const { columns } = this.table
-    const [sender, sentUs] = [columns.lane[found.place]!, columns.us[found.place]!]
+    const [sender, sentUs] = [columns.lane[found.index]!, columns.us[found.index]!]
     // A retransmission looks like the first sending if that one was left out.
     return sender === lane || this.blind[sender]!.overlaps(sentUs - LOST_US, sentUs - 1) ? null : found
   }

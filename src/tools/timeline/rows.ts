@@ -15,16 +15,16 @@ export function rowsOf(table: EventTable, laneCount: number, shown: readonly num
   const after = new Uint16Array(shown.at(-1)! - start + 1)
   const laneAfter = new Uint16Array(laneCount)
   const rows: number[] = []
-  let [place, row] = [start, 0]
+  let [index, row] = [start, 0]
   for (const next of shown) {
     // Once the event's lane follows from the latest row, the event begins a new one, and nothing before it matters.
-    for (; place <= next && laneAfter[lanes[next]!]! <= row; place++) {
-      const lane = lanes[place]!
+    for (; index <= next && laneAfter[lanes[next]!]! <= row; index++) {
+      const lane = lanes[index]!
       // Without a sender this is the event itself, whose count is still 0.
-      const sender = place - start - from[place]!
-      after[place - start] = laneAfter[lane] = Math.max(laneAfter[lane]!, sender < 0 ? 0 : after[sender]!)
+      const sender = index - start - from[index]!
+      after[index - start] = laneAfter[lane] = Math.max(laneAfter[lane]!, sender < 0 ? 0 : after[sender]!)
     }
-    place = next + 1
+    index = next + 1
     row = Math.max(row, laneAfter[lanes[next]!]!)
     after[next - start] = laneAfter[lanes[next]!] = row + 1
     rows.push(row)
@@ -48,11 +48,11 @@ export function relationsOf(
   // The walks lead away from the selected event. All further events of a tied lane are tied, so they need no walk.
   for (const step of [-1, 1]) {
     isLaneTied.fill(0)[lanes[selected]!] = 1
-    let place = selected
+    let index = selected
     for (let at = step === 1 ? 0 : shown.length - 1; at >= 0 && at < shown.length; at += step) {
       const next = shown[at]!
       if ((next - selected) * step <= 0) continue
-      place = step === 1 ? tieLater(ties, place, next) : tieEarlier(ties, place, next)
+      index = step === 1 ? tieLater(ties, index, next) : tieEarlier(ties, index, next)
       relations[at] = isLaneTied[lanes[next]!] === 0 ? 'beside' : step === 1 ? 'after' : 'before'
     }
   }
@@ -70,33 +70,33 @@ interface Ties {
 }
 
 /** Walks down to `end`, or until its lane is tied. It may pass a million events for one click. @returns the next place */
-function tieEarlier({ lanes, from, start, isTied, isLaneTied }: Ties, place: number, end: number): number {
-  if (isLaneTied[lanes[end]!] === 1) return place
-  for (const wanted = lanes[end]!; place >= end; place--) {
-    const lane = lanes[place]!
-    if ((isTied[place - start]! | isLaneTied[lane]!) === 0) continue
+function tieEarlier({ lanes, from, start, isTied, isLaneTied }: Ties, index: number, end: number): number {
+  if (isLaneTied[lanes[end]!] === 1) return index
+  for (const wanted = lanes[end]!; index >= end; index--) {
+    const lane = lanes[index]!
+    if ((isTied[index - start]! | isLaneTied[lane]!) === 0) continue
     isLaneTied[lane] = 1
     // An event without a sender has the distance 0. It stands in for its sender, which changes nothing.
-    const sender = place - from[place]!
+    const sender = index - from[index]!
     if (sender >= start) isTied[sender - start] = 1
-    if (lane === wanted) return place - 1
+    if (lane === wanted) return index - 1
   }
-  return place
+  return index
 }
 
 /** The same upwards. */
 function tieLater(
   { lanes, from, start, selected, isTied, isLaneTied }: Ties,
-  place: number,
+  index: number,
   end: number,
 ): number {
-  if (isLaneTied[lanes[end]!] === 1) return place
-  for (const wanted = lanes[end]!; place <= end; place++) {
-    const lane = lanes[place]!
-    const sender = place - from[place]!
+  if (isLaneTied[lanes[end]!] === 1) return index
+  for (const wanted = lanes[end]!; index <= end; index++) {
+    const lane = lanes[index]!
+    const sender = index - from[index]!
     if (isLaneTied[lane] === 0 && (sender < selected || isTied[sender - start] === 0)) continue
-    isTied[place - start] = isLaneTied[lane] = 1
-    if (lane === wanted) return place + 1
+    isTied[index - start] = isLaneTied[lane] = 1
+    if (lane === wanted) return index + 1
   }
-  return place
+  return index
 }

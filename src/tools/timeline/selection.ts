@@ -59,22 +59,22 @@ export class Selection {
 
   /** Up to `count` matching places, from `start` on in the direction `step`. */
   collect(start: number, step: 1 | -1, count: number): number[] {
-    const places: number[] = []
+    const indexes: number[] = []
     const { length, stretchKinds } = this.table
-    for (let place = start; place >= 0 && place < length && places.length < count;) {
-      const stretch = Math.floor(place / STRETCH)
+    for (let index = start; index >= 0 && index < length && indexes.length < count;) {
+      const stretch = Math.floor(index / STRETCH)
       const end = step === 1 ? Math.min(length, (stretch + 1) * STRETCH) : stretch * STRETCH - 1
       if ((stretchKinds[stretch]! & this.kindBits) !== 0 || stretch === Math.floor(this.selected / STRETCH))
-        this.scan(place, end, step, places)
-      place = end
+        this.scan(index, end, step, indexes)
+      index = end
     }
-    return places.slice(0, count)
+    return indexes.slice(0, count)
   }
 
   /** The closed transfer for which the event at a place stands, if any. */
-  transferAt(place: number): Pick<PlacedEvent, 'transfer'> {
-    const number = this.table.columns.transfer[place]!
-    const isRow = this.opened?.includes(number) === false && this.firstOf(number) === place
+  transferAt(index: number): Pick<PlacedEvent, 'transfer'> {
+    const number = this.table.columns.transfer[index]!
+    const isRow = this.opened?.includes(number) === false && this.firstOf(number) === index
     return isRow ? { transfer: this.transfers.show(number) } : {}
   }
 
@@ -91,33 +91,33 @@ export class Selection {
       }))
   }
 
-  private scan(start: number, end: number, step: number, places: number[]): void {
+  private scan(start: number, end: number, step: number, indexes: number[]): void {
     const { selected, hasLane, needs } = this
     const { transfer, lane, kind } = this.table.columns
-    for (let place = start; place !== end; place += step) {
+    for (let index = start; index !== end; index += step) {
       // The cheap tests come first.
       const isHidden =
-        hasLane[lane[place]!] === 0 || needs[kind[place]!] === 0 || this.isFolded(place, transfer[place]!)
-      if (place === selected || (!isHidden && this.matches(place))) places.push(place)
+        hasLane[lane[index]!] === 0 || needs[kind[index]!] === 0 || this.isFolded(index, transfer[index]!)
+      if (index === selected || (!isHidden && this.matches(index))) indexes.push(index)
     }
   }
 
-  private matches(place: number): boolean {
+  private matches(index: number): boolean {
     const { kind, lane, subject, flags } = this.table.columns
-    const need = this.hasLane[lane[place]!] === 0 ? 0 : this.needs[kind[place]!]!
+    const need = this.hasLane[lane[index]!] === 0 ? 0 : this.needs[kind[index]!]!
     return (
-      need !== 0 && (this.bitsOf(subject[place]!) & need) !== 0 && (flags[place]! & this.hiddenFlags) === 0
+      need !== 0 && (this.bitsOf(subject[index]!) & need) !== 0 && (flags[index]! & this.hiddenFlags) === 0
     )
   }
 
   /** True if the row of a closed transfer stands for the event. */
-  private isFolded(place: number, number: number): boolean {
+  private isFolded(index: number, number: number): boolean {
     const { opened } = this
     if (number === 0 || opened === undefined) return false
     // A gap may have held packets of any transfer, so all gaps show while one is open.
-    if (opened.length > 0 && (this.table.columns.kind[place] === GAP || opened.includes(number))) return false
+    if (opened.length > 0 && (this.table.columns.kind[index] === GAP || opened.includes(number))) return false
     const first = this.firstOf(number)
-    return first >= 0 && first !== place
+    return first >= 0 && first !== index
   }
 
   /** The place of a transfer's first matching packet; -1 for none. */
@@ -125,10 +125,10 @@ export class Selection {
     const known = this.firsts[number]
     if (known !== undefined) return known
     const { transfer, kind } = this.table.columns
-    let [place, last] = this.transfers.spanOf(number) ?? [0, -1]
-    while (place <= last && !(transfer[place] === number && kind[place] === PACKET && this.matches(place)))
-      place++
-    return (this.firsts[number] = place <= last ? place : -1)
+    let [index, last] = this.transfers.spanOf(number) ?? [0, -1]
+    while (index <= last && !(transfer[index] === number && kind[index] === PACKET && this.matches(index)))
+      index++
+    return (this.firsts[number] = index <= last ? index : -1)
   }
 
   private bitsOf(number: number): number {

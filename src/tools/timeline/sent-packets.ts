@@ -32,7 +32,7 @@ interface SentFlow {
 }
 
 export interface FoundSending {
-  readonly place: number
+  readonly index: number
   /** True if a later sending may be the one that arrived. */
   readonly hasCopies: boolean
 }
@@ -101,15 +101,15 @@ export class SentPackets {
   }
 
   /** Notes the sent packet that was just added to the table. */
-  add(place: number, head: PacketHead): void {
+  add(index: number, head: PacketHead): void {
     if (head.protocol === NO_PROTOCOL) return
     const { table } = this
-    const id = table.first + place
+    const id = table.first + index
     const hash = hashOf(head)
     this.latest ??= new Float64Array(2 ** HASH_BITS)
-    table.columns.sameHash[place] = this.distanceTo(id, this.latest[hash]! - 1)
+    table.columns.sameHash[index] = this.distanceTo(id, this.latest[hash]! - 1)
     this.latest[hash] = id + 1
-    if (head.sequenceCount === 0 || table.has(place, PASSED_ON)) return
+    if (head.sequenceCount === 0 || table.has(index, PASSED_ON)) return
     const name = flowOf(head)
     const end = (head.sequence + head.sequenceCount) | 0
     let flow = this.flows.get(name)
@@ -121,8 +121,8 @@ export class SentPackets {
     )
       flow = { end, start, lastId: -1 }
     else if (((end - flow.end) | 0) > 0) flow.end = end
-    else table.setFlag(place, REPEATED)
-    table.columns.sameFlow[place] = this.distanceTo(id, flow.lastId)
+    else table.setFlag(index, REPEATED)
+    table.columns.sameFlow[index] = this.distanceTo(id, flow.lastId)
     flow.lastId = id
     this.flows.set(name, flow)
   }
@@ -140,25 +140,25 @@ export class SentPackets {
     let hops = 256
     let count = 0
     let isOfOneLane = true
-    let place = this.latest[hashOf(head)]! - 1 - table.first
-    for (let steps = 0; place >= 0 && columns.us[place]! > us - LIFETIME_US; steps++) {
+    let index = this.latest[hashOf(head)]! - 1 - table.first
+    for (let steps = 0; index >= 0 && columns.us[index]! > us - LIFETIME_US; steps++) {
       if (steps === SAME_HASH_MAX) return null
-      const sent = columns.size[place] === head.size ? table.headAt(place) : null
+      const sent = columns.size[index] === head.size ? table.headAt(index) : null
       if (sent !== null && sent.hops >= head.hops && isSamePacket(sent, head)) {
-        table.setFlag(place, MAY_HAVE_ARRIVED)
-        if (columns.lane[place] !== lane && sent.hops <= hops) {
+        table.setFlag(index, MAY_HAVE_ARRIVED)
+        if (columns.lane[index] !== lane && sent.hops <= hops) {
           const isNearer = sent.hops < hops
-          isOfOneLane = isNearer || (isOfOneLane && columns.lane[place] === columns.lane[found])
+          isOfOneLane = isNearer || (isOfOneLane && columns.lane[index] === columns.lane[found])
           count = isNearer ? 1 : count + 1
-          found = place
+          found = index
           hops = sent.hops
         }
       }
-      place = follow(columns.sameHash, place)
+      index = follow(columns.sameHash, index)
     }
     // A copy that another node sent follows from the original, but not from a third node's copy.
     if (found < 0 || (!isOfOneLane && table.has(found, PASSED_ON))) return null
-    return { place: found, hasCopies: count > 1 }
+    return { index: found, hasCopies: count > 1 }
   }
 
   /** Finds the first sending of a TCP segment's last sequence number. Flags all that may have arrived. */
@@ -168,21 +168,21 @@ export class SentPackets {
     const flow = count === 0 ? undefined : this.flows.get(flowOf(head))
     if (flow === undefined) return null
     let [found, copies] = [-1, 0]
-    let place = flow.lastId - table.first
-    for (let steps = 0; place >= 0 && table.columns.us[place]! > us - LIFETIME_US; steps++) {
+    let index = flow.lastId - table.first
+    for (let steps = 0; index >= 0 && table.columns.us[index]! > us - LIFETIME_US; steps++) {
       if (steps === SAME_FLOW_MAX) return null
-      const sent = table.headAt(place)
+      const sent = table.headAt(index)
       const start = (sent.sequence - head.sequence) | 0
       const end = start + sent.sequenceCount
-      const isNew = !table.has(place, REPEATED)
+      const isNew = !table.has(index, REPEATED)
       if (isNew && end <= 0) break
-      if (start < count && end > 0) table.setFlag(place, MAY_HAVE_ARRIVED)
+      if (start < count && end > 0) table.setFlag(index, MAY_HAVE_ARRIVED)
       if (start < count && end >= count) {
         copies++
-        if (isNew) found = place
+        if (isNew) found = index
       }
-      place = follow(table.columns.sameFlow, place)
+      index = follow(table.columns.sameFlow, index)
     }
-    return found < 0 ? null : { place: found, hasCopies: copies > 1 }
+    return found < 0 ? null : { index: found, hasCopies: copies > 1 }
   }
 }

@@ -101,25 +101,25 @@ export class Timeline {
     const { table } = this
     const most = Math.min(count, SHOWN_AROUND)
     const { names } = this.lanes
-    const chosen = this.keptPlaceOf(selected)
+    const chosen = this.retainedIndexOf(selected)
     const selection = new Selection(table, this.packets.transfers, names, filter, chosen ?? -1)
-    const middle = this.placeOf(around) ?? table.length - 1
+    const middle = this.indexOf(around) ?? table.length - 1
     const earlier = selection.collect(middle, -1, most + 1)
     const later = selection.collect(middle + 1, 1, most + 1)
     const shown = [...earlier.slice(0, most).reverse(), ...later.slice(0, most)]
     const rows = rowsOf(table, names.length, shown)
     const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
     return {
-      events: shown.map((place, at) => ({
-        ...this.describer.show(place),
-        ...selection.transferAt(place),
+      events: shown.map((index, at) => ({
+        ...this.describer.show(index),
+        ...selection.transferAt(index),
         row: rows[at]!,
         ...(relations !== null && { relation: relations[at]! }),
       })),
       hasEarlier: earlier.length > most,
       hasLater: later.length > most,
       ...(filter.opened && {
-        pinned: selection.pinnedTransfers(shown.filter(place => place <= (chosen ?? middle))),
+        pinned: selection.pinnedTransfers(shown.filter(index => index <= (chosen ?? middle))),
       }),
     }
   }
@@ -127,15 +127,15 @@ export class Timeline {
   /** @returns null for an event that is not kept */
   why(id: number): WhyAnswer | null {
     const { outline, table, lanes, conditions, describer, samples } = this
-    const place = this.keptPlaceOf(id)
-    return place === null ? null : explain({ outline, table, lanes, conditions, describer, samples }, place)
+    const index = this.retainedIndexOf(id)
+    return index === null ? null : explain({ outline, table, lanes, conditions, describer, samples }, index)
   }
 
   /** @param id - the newest event by default */
   moment(id?: number): Moment {
     const us = this.usOf(id)
     const { first, length } = this.table
-    const conditions = this.conditions.at(first + (this.placeOf(id) ?? length))
+    const conditions = this.conditions.at(first + (this.indexOf(id) ?? length))
     return { seconds: this.describer.secondsOf(us), ...momentOf(this.outline, conditions, this.samples, us) }
   }
 
@@ -163,8 +163,8 @@ export class Timeline {
   eventAt(seconds: number, by: 1 | -1): number | null {
     const { first, length, columns } = this.table
     // Events are in the order of their causes, which is not quite that of their times.
-    for (let place = by === 1 ? 0 : length - 1; place >= 0 && place < length; place += by)
-      if (by * (this.describer.secondsOf(columns.us[place]!) - seconds) >= 0) return first + place
+    for (let index = by === 1 ? 0 : length - 1; index >= 0 && index < length; index += by)
+      if (by * (this.describer.secondsOf(columns.us[index]!) - seconds) >= 0) return first + index
     return null
   }
 
@@ -242,23 +242,23 @@ export class Timeline {
       this.leftOut++
       return -1
     }
-    const place = this.table.addEntry(us, lane, EVENT_KINDS.indexOf(kind), key.slice(0, KEY_MAX), json)
-    return this.table.first + place
+    const index = this.table.addEntry(us, lane, EVENT_KINDS.indexOf(kind), key.slice(0, KEY_MAX), json)
+    return this.table.first + index
   }
 
   private usOf(id: number | undefined): number {
-    const place = this.placeOf(id)
-    return place === null ? this.describer.endUs : this.table.columns.us[place]!
+    const index = this.indexOf(id)
+    return index === null ? this.describer.endUs : this.table.columns.us[index]!
   }
 
   /** The place of the kept event that is nearest to an id. */
-  private placeOf(id: number | undefined): number | null {
+  private indexOf(id: number | undefined): number | null {
     const { first, length } = this.table
     return id === undefined || length === 0 ? null : Math.min(length - 1, Math.max(0, id - first))
   }
 
-  private keptPlaceOf(id: number | undefined): number | null {
-    const place = this.placeOf(id)
-    return place !== null && this.table.first + place === id ? place : null
+  private retainedIndexOf(id: number | undefined): number | null {
+    const index = this.indexOf(id)
+    return index !== null && this.table.first + index === id ? index : null
   }
 }

@@ -66,9 +66,9 @@ export class Transfers {
   }
 
   /** Notes the TCP segment that was just added to the table, with its flags. */
-  addSegment(place: number, head: PacketHead): void {
+  addSegment(index: number, head: PacketHead): void {
     const { columns, texts } = this.table
-    const connection = texts.texts[columns.subject[place]!]!
+    const connection = texts.texts[columns.subject[index]!]!
     const isLarge = head.payloadBytes >= LARGE_BYTES
     const runs = this.runs.get(connection) ?? (isLarge ? [] : undefined)
     if (runs === undefined) return
@@ -78,26 +78,26 @@ export class Transfers {
       sourcePort === destinationPort ? head.source < head.destination : sourcePort < destinationPort,
     )
     const back = runs[1 - way]
-    if (head.isBareAck && back && ((head.acknowledgment - back.end) | 0) <= 0) this.join(back, place)
+    if (head.isBareAck && back && ((head.acknowledgment - back.end) | 0) <= 0) this.join(back, index)
     if (head.payloadBytes === 0) return
     // Calls with their replies are a conversation, whose messages stay in view.
     if (!isLarge && back?.number === 0) runs[1 - way] = undefined
     let run = runs[way]
-    if (run && columns.us[place]! - run.lastUs > IDLE_US && ((sequence - run.end) | 0) >= 0) run = undefined
-    if (run === undefined && isLarge) run = runs[way] = this.begin(place, head)
+    if (run && columns.us[index]! - run.lastUs > IDLE_US && ((sequence - run.end) | 0) >= 0) run = undefined
+    if (run === undefined && isLarge) run = runs[way] = this.begin(index, head)
     if (run === undefined || (!isLarge && ((sequence - run.largeEnd) | 0) > 0)) return
     this.runs.set(connection, runs)
-    this.addData(run, place, head)
+    this.addData(run, index, head)
   }
 
-  addGap(place: number): void {
+  addGap(index: number): void {
     const { lane, us } = this.table.columns
-    const passing = this.passing[lane[place]!]!
+    const passing = this.passing[lane[index]!]!
     for (const run of passing)
-      if (us[place]! - run.lastUs > IDLE_US) passing.delete(run)
+      if (us[index]! - run.lastUs > IDLE_US) passing.delete(run)
       else {
         this.incomplete.add(run)
-        this.join(run, place)
+        this.join(run, index)
       }
   }
 
@@ -110,8 +110,8 @@ export class Transfers {
   }
 
   /** The transfers that are under way at a place, which is -1 for none. */
-  across(place: number): number[] {
-    const [id, us] = [this.table.first + place, this.table.columns.us[place] ?? Number.POSITIVE_INFINITY]
+  across(index: number): number[] {
+    const [id, us] = [this.table.first + index, this.table.columns.us[index] ?? Number.POSITIVE_INFINITY]
     return [...this.bulk.values()].flatMap(run =>
       run.firstId < id && us - run.lastUs < IDLE_US ? run.number : [],
     )
@@ -132,14 +132,14 @@ export class Transfers {
   retransmissionAfter(number: number, after: number): number | null {
     const [{ table }, { sender }, [first, last]] = [this, this.bulk.get(number)!, this.spanOf(number)!]
     const { transfer, lane } = table.columns
-    for (let place = Math.max(first, after + 1); place <= last; place++)
-      if (table.has(place, REPEATED) && transfer[place] === number && lane[place] === sender)
-        return table.first + place
+    for (let index = Math.max(first, after + 1); index <= last; index++)
+      if (table.has(index, REPEATED) && transfer[index] === number && lane[index] === sender)
+        return table.first + index
     return null
   }
 
-  private begin(place: number, head: PacketHead): SegmentRun {
-    const [id, us] = [this.table.first + place, this.table.columns.us[place]!]
+  private begin(index: number, head: PacketHead): SegmentRun {
+    const [id, us] = [this.table.first + index, this.table.columns.us[index]!]
     return {
       number: 0,
       pending: [],
@@ -157,27 +157,27 @@ export class Transfers {
     }
   }
 
-  private addData(run: SegmentRun, place: number, { sequence, payloadBytes }: PacketHead): void {
+  private addData(run: SegmentRun, index: number, { sequence, payloadBytes }: PacketHead): void {
     const { table } = this
-    const lane = table.columns.lane[place]!
+    const lane = table.columns.lane[index]!
     // Sequence numbers count each byte once, however many nodes report it, and also count those in a gap.
     const gained = Math.max(0, (sequence + payloadBytes - run.end) | 0)
     run.bytes += gained
     run.end = (run.end + gained) | 0
     if (gained > 0 && payloadBytes >= LARGE_BYTES) run.largeEnd = run.end
-    if (table.has(place, SENT) && !table.has(place, PASSED_ON)) run.sender ||= lane
-    if (lane === run.sender && table.has(place, REPEATED))
+    if (table.has(index, SENT) && !table.has(index, PASSED_ON)) run.sender ||= lane
+    if (lane === run.sender && table.has(index, REPEATED))
       run.resent.set(payloadBytes, (run.resent.get(payloadBytes) ?? 0) + 1)
-    run.lastUs = Math.max(run.lastUs, table.columns.us[place]!)
+    run.lastUs = Math.max(run.lastUs, table.columns.us[index]!)
     const passing = this.passing[lane]!
     if (passing.add(run).size > PASSING_MAX) passing.delete(passing.values().next().value!)
-    this.join(run, place)
+    this.join(run, index)
   }
 
-  private join(run: SegmentRun, place: number): void {
+  private join(run: SegmentRun, index: number): void {
     const { first, columns } = this.table
-    run.lastId = first + place
-    if (run.number !== 0) return void (columns.transfer[place] = run.number)
+    run.lastId = first + index
+    if (run.number !== 0) return void (columns.transfer[index] = run.number)
     if (run.pending.push(run.lastId) < (run.bytes < BULK_BYTES ? PENDING_MAX : BULK_EVENTS)) return
     run.number = ++this.count
     this.bulk.set(run.number, run).delete(run.number - KEPT)

@@ -40,15 +40,15 @@ export class PacketCauses {
   /** The sendings and receipts of that packet on its way. */
   private readonly own: Set<number>
 
-  constructor(list: CauseList, place: number) {
+  constructor(list: CauseList, index: number) {
     this.list = list
     this.table = list.known.table
-    this.own = new Set([place])
+    this.own = new Set([index])
   }
 
-  ofPacket(place: number, depth: number): void {
-    if (this.table.has(place, SENT)) this.ofSending(place, depth)
-    else this.ofReceipt(place, depth)
+  ofPacket(index: number, depth: number): void {
+    if (this.table.has(index, SENT)) this.ofSending(index, depth)
+    else this.ofReceipt(index, depth)
   }
 
   /** Notes the packet that brought the news of a mark to the node of its effect, and why it had to be repeated. */
@@ -75,49 +75,49 @@ export class PacketCauses {
     if (list.note(original, depth + 1, 'repeats', true)) this.noteFaultsOf(original, depth + 2)
   }
 
-  private ofReceipt(place: number, depth: number): void {
+  private ofReceipt(index: number, depth: number): void {
     const { table, list } = this
-    const sending = table.senderOf(place)
-    const isRepeated = table.has(place, SENT_REPEATEDLY)
-    this.followWay(place, sending, depth, isRepeated ? 'sent several times by' : 'sent by')
-    if (sending < 0 || isRepeated || !this.own.has(place)) return
-    const tookUs = table.columns.us[place]! - table.columns.us[sending]!
+    const sending = table.senderOf(index)
+    const isRepeated = table.has(index, SENT_REPEATEDLY)
+    this.followWay(index, sending, depth, isRepeated ? 'sent several times by' : 'sent by')
+    if (sending < 0 || isRepeated || !this.own.has(index)) return
+    const tookUs = table.columns.us[index]! - table.columns.us[sending]!
     if (tookUs < LATE_US) return
     const { describer } = list.known
     const faults = list.noteFaults(
       describer.laneAt(sending),
-      describer.laneAt(place),
+      describer.laneAt(index),
       sending,
-      place,
+      index,
       depth,
       false,
     )
     if (faults.length > 0) this.fate.push(`It took ${msText(tookUs)}, during ${quoted(faults)}.`)
   }
 
-  private followWay(place: number, earlier: number, depth: number, link: string): void {
-    if (this.own.has(place)) this.own.add(earlier)
+  private followWay(index: number, earlier: number, depth: number, link: string): void {
+    if (this.own.has(index)) this.own.add(earlier)
     this.list.pursue(earlier, depth, link, true)
   }
 
-  private ofSending(place: number, depth: number): void {
+  private ofSending(index: number, depth: number): void {
     const { table, list } = this
     const { known } = list
-    const isDropped = this.own.has(place) && this.noteWait(place, depth)
-    if (!isDropped && known.describer.isLost(place)) {
-      const reason = this.noteLoss(place, depth)
-      if (this.own.has(place)) this.fate.push(`It did not reach ${reason}.`)
+    const isDropped = this.own.has(index) && this.noteWait(index, depth)
+    if (!isDropped && known.describer.isLost(index)) {
+      const reason = this.noteLoss(index, depth)
+      if (this.own.has(index)) this.fate.push(`It did not reach ${reason}.`)
     }
-    const head = table.headAt(place)
-    if (table.has(place, PASSED_ON)) {
+    const head = table.headAt(index)
+    if (table.has(index, PASSED_ON)) {
       const isSame = (at: number): boolean => isSamePacket(table.headAt(at), head)
-      const receipt = this.latestPacket(place, 0, false, isSame)
-      if (receipt >= 0) return this.followWay(place, receipt, depth, 'passes on')
+      const receipt = this.latestPacket(index, 0, false, isSame)
+      if (receipt >= 0) return this.followWay(index, receipt, depth, 'passes on')
     }
-    if (table.has(place, REPEATED)) return this.ofRepeat(place, head, depth)
-    const [cause, link, isProved] = this.reasonToSend(place, head)
-    if (this.own.has(place)) this.origin = cause
-    if (this.own.has(place) && cause < 0 && findsNeighbours(head))
+    if (table.has(index, REPEATED)) return this.ofRepeat(index, head, depth)
+    const [cause, link, isProved] = this.reasonToSend(index, head)
+    if (this.own.has(index)) this.origin = cause
+    if (this.own.has(index) && cause < 0 && findsNeighbours(head))
       this.fate.push('A link sends that by itself, to find or check an address, or to announce its own.')
     // A chain of guesses from packet to packet explains nothing, and an election is no news at each heartbeat.
     const isEnd = isProved
@@ -127,94 +127,94 @@ export class PacketCauses {
     else list.pursue(cause, depth, link, isProved)
   }
 
-  private reasonToSend(place: number, head: PacketHead): [cause: number, link: string, isProved: boolean] {
+  private reasonToSend(index: number, head: PacketHead): [cause: number, link: string, isProved: boolean] {
     const { table, list } = this
     const { kind, subject, call } = table.columns
     const reply = replyOf(head)
     if (reply !== null) {
       const answers = (at: number): boolean => reply.answers(table.headAt(at))
-      let asked = this.latestPacket(place, 0, reply.hasSameEnds, answers)
+      let asked = this.latestPacket(index, 0, reply.hasSameEnds, answers)
       // A node reports its own packets too, as when it finds no neighbour for them.
-      if (asked < 0 && !reply.hasSameEnds) asked = this.latestPacket(place, SENT, false, answers)
+      if (asked < 0 && !reply.hasSameEnds) asked = this.latestPacket(index, SENT, false, answers)
       if (asked >= 0) return [asked, reply.link, true]
     }
     if (head.isBareAck)
-      return [this.latestPacket(place, 0, true, at => !table.has(at, BARE_ACK)), 'acknowledges', false]
-    const asked = follow(call, place)
-    const { step } = list.known.describer.dissectAt(place)
-    const mark = step === undefined ? -1 : this.markNamed(step, place, asked)
+      return [this.latestPacket(index, 0, true, at => !table.has(at, BARE_ACK)), 'acknowledges', false]
+    const asked = follow(call, index)
+    const { step } = list.known.describer.dissectAt(index)
+    const mark = step === undefined ? -1 : this.markNamed(step, index, asked)
     if (mark >= 0) return [mark, 'for the step', true]
     if (asked >= 0) return [asked, 'answers', true]
-    const role = step === undefined ? -1 : this.roleNamed(step, place)
+    const role = step === undefined ? -1 : this.roleNamed(step, index)
     if (role >= 0) return [role, 'in its role', true]
-    const trigger = list.triggerOf(place)
-    if (trigger >= 0 && (kind[trigger] !== PACKET || subject[trigger] === subject[place]))
+    const trigger = list.triggerOf(index)
+    if (trigger >= 0 && (kind[trigger] !== PACKET || subject[trigger] === subject[index]))
       return [trigger, 'right after', false]
-    return [this.programOf(place, head), 'for the program', false]
+    return [this.programOf(index, head), 'for the program', false]
   }
 
   /** The node's latest mark after `after` whose name matches, unless it answers another node, or gave it a lead. */
-  private markNamed(name: RegExp, place: number, after: number): number {
+  private markNamed(name: RegExp, index: number, after: number): number {
     const { table } = this
     const { lane, kind, peer } = table.columns
     const isNamed = (at: number): boolean => {
       const mark = table.markAt(at)!
       const sender = table.senderOf(at)
       return (
-        name.test(mark.name ?? '') && mark.term === undefined && (sender < 0 || lane[sender] === peer[place])
+        name.test(mark.name ?? '') && mark.term === undefined && (sender < 0 || lane[sender] === peer[index])
       )
     }
     return this.list.back.read(
-      place,
+      index,
       after,
-      at => lane[at] === lane[place] && kind[at]! < PACKET,
+      at => lane[at] === lane[index] && kind[at]! < PACKET,
       isNamed,
       READ_MAX,
     )
   }
 
   /** The mark of one of the node's present roles whose name matches. It may be far older than a search goes. */
-  private roleNamed(name: RegExp, place: number): number {
+  private roleNamed(name: RegExp, index: number): number {
     const { conditions, describer, table } = this.list.known
-    const node = describer.laneAt(place)
+    const node = describer.laneAt(index)
     const marks = conditions
-      .at(table.first + place)
+      .at(table.first + index)
       .flatMap(({ kind, target, from }) => (kind === 'role' && target === node ? from - table.first : []))
     return marks.find(at => at >= 0 && name.test(table.markAt(at)?.name ?? '')) ?? -1
   }
 
   /** The event of the lab that started a ping. */
-  private programOf(place: number, head: PacketHead): number {
+  private programOf(index: number, head: PacketHead): number {
     const { conditions, describer, lanes, table } = this.list.known
     if (!isPing(head)) return -1
-    const [node, peers] = [describer.laneAt(place), [head.destination, lanes.nameOf(head.destination)]]
+    const [node, peers] = [describer.laneAt(index), [head.destination, lanes.nameOf(head.destination)]]
     const ping = conditions
-      .at(table.first + place)
+      .at(table.first + index)
       .find(one => one.kind === 'ping' && one.target === node && peers.includes(one.peer))
     return ping === undefined ? -1 : ping.from - table.first
   }
 
-  private ofRepeat(place: number, head: PacketHead, depth: number): void {
+  private ofRepeat(index: number, head: PacketHead, depth: number): void {
     const { table, list } = this
     const { back, known } = list
-    const original = this.originalOf(place, head)
+    const original = this.originalOf(index, head)
     const { peer, subject } = table.columns
     if (original < 0) return
     list.pursue(original, depth, 'repeats', true)
     const isLostAnswer = (at: number): boolean =>
-      subject[at] === subject[place] && back.isPacket(at, peer[place]!, SENT) && known.describer.isLost(at)
+      subject[at] === subject[index] && back.isPacket(at, peer[index]!, SENT) && known.describer.isLost(at)
     const isLost = known.describer.isLost(original)
-    const answer = isLost ? -1 : (back.all(place, original, isLostAnswer).at(-1) ?? -1)
+    const answer = isLost ? -1 : (back.all(index, original, isLostAnswer).at(-1) ?? -1)
     const lost = isLost ? original : answer
     if (answer >= 0) list.note(answer, depth, 'without the lost acknowledgment', false)
-    if (!this.own.has(place)) return
+    if (!this.own.has(index)) return
     if (lost < 0) {
       // Identical copies never count as lost.
       const faults = list.noteFaults(
-        known.describer.laneAt(place),
-        this.peerOf(place),
+        known.describer.laneAt(index),
+        this.peerOf(index),
         original,
-        place,
+        index,
         depth,
         false,
       )
@@ -228,10 +228,10 @@ export class PacketCauses {
   }
 
   /** The first sending of a repeated segment's first sequence number. */
-  private originalOf(place: number, head: PacketHead): number {
+  private originalOf(index: number, head: PacketHead): number {
     const { table } = this
     const { sameFlow } = table.columns
-    let at = place
+    let at = index
     for (let steps = 0; at >= 0 && steps < FLIGHT_MAX; steps++, at = follow(sameFlow, at)) {
       if (table.has(at, REPEATED)) continue
       const sent = table.headAt(at)
@@ -242,14 +242,14 @@ export class PacketCauses {
   }
 
   /** Notes that the node's link held a packet back. @returns true if the packet never left the node */
-  private noteWait(place: number, depth: number): boolean {
+  private noteWait(index: number, depth: number): boolean {
     const { table, list } = this
     const { lane, kind, subject, us } = table.columns
     const isHeld = (at: number): boolean => table.markAt(at)?.name?.startsWith(HELD_NAME) === true
-    const held = list.back.next(place, us[place]! + PROMPT_US, at => lane[at] === lane[place])
+    const held = list.back.next(index, us[index]! + PROMPT_US, at => lane[at] === lane[index])
     if (held < 0 || kind[held] !== LINK || !isHeld(held)) return false
     const isEnd = (at: number): boolean =>
-      kind[at] === LINK && lane[at] === lane[place] && subject[at] === subject[held] && !isHeld(at)
+      kind[at] === LINK && lane[at] === lane[index] && subject[at] === subject[held] && !isHeld(at)
     const end = list.back.next(held, Number.POSITIVE_INFINITY, isEnd)
     const address = `the hardware address of ${list.known.lanes.nameOf(table.texts.texts[subject[held]!]!)}`
     list.note(held, depth, 'waits, since', true)
@@ -258,33 +258,33 @@ export class PacketCauses {
       return true
     }
     const isDropped = table.markAt(end)!.misses !== undefined
-    const waited = `waited ${msText(us[end]! - us[place]!)} for ${address}`
+    const waited = `waited ${msText(us[end]! - us[index]!)} for ${address}`
     if (list.note(end, depth, 'until', true) && !isDropped)
       list.note(list.triggerOf(end), depth + 1, 'right after', false)
     this.fate.push(
-      isDropped ? `It ${waited} in vain, ${this.noteFaultsOf(place, depth + 1)}.` : `It ${waited}.`,
+      isDropped ? `It ${waited} in vain, ${this.noteFaultsOf(index, depth + 1)}.` : `It ${waited}.`,
     )
     return isDropped
   }
 
   /** Notes the faults that were on the way of a lost packet. @returns the end of a sentence that names them */
-  private noteFaultsOf(place: number, depth: number): string {
+  private noteFaultsOf(index: number, depth: number): string {
     const { list } = this
     const faults = list.noteFaults(
-      list.known.describer.laneAt(place),
-      this.peerOf(place),
-      place,
-      place,
+      list.known.describer.laneAt(index),
+      this.peerOf(index),
+      index,
+      index,
       depth,
     )
     return faults.length === 0 ? NO_FAULT : `after ${quoted(faults)}`
   }
 
   /** As {@link noteFaultsOf}. @returns the packet's destination, and the faults and modules that may have dropped it */
-  private noteLoss(place: number, depth: number): string {
+  private noteLoss(index: number, depth: number): string {
     const { list } = this
-    const [peer, faults] = [this.peerOf(place), this.noteFaultsOf(place, depth)]
-    const modules = list.droppingModules(list.known.describer.laneAt(place), peer, place)
+    const [peer, faults] = [this.peerOf(index), this.noteFaultsOf(index, depth)]
+    const modules = list.droppingModules(list.known.describer.laneAt(index), peer, index)
     if (modules.length === 0) return `${peer}, ${faults}`
     const drops = modules.map(
       ({ node, stream, module, count }) =>
@@ -295,13 +295,13 @@ export class PacketCauses {
     return `${goal}${faults === NO_FAULT ? '' : `, ${faults}`}. Around that time, ${drops.join(', and ')}`
   }
 
-  private peerOf(place: number): string {
-    return this.list.known.lanes.names[this.table.columns.peer[place]!]!
+  private peerOf(index: number): string {
+    return this.list.known.lanes.names[this.table.columns.peer[index]!]!
   }
 
   /** The node's latest packet before one that passes a test. @param direction - `SENT`, or 0 for a received one */
   private latestPacket(
-    place: number,
+    index: number,
     direction: number,
     hasSameEnds: boolean,
     test: (at: number) => boolean,
@@ -309,7 +309,7 @@ export class PacketCauses {
     const { back } = this.list
     const { lane, subject } = this.table.columns
     const isCandidate = (at: number): boolean =>
-      (!hasSameEnds || subject[at] === subject[place]) && back.isPacket(at, lane[place]!, direction)
-    return back.read(place, -1, isCandidate, test, READ_MAX)
+      (!hasSameEnds || subject[at] === subject[index]) && back.isPacket(at, lane[index]!, direction)
+    return back.read(index, -1, isCandidate, test, READ_MAX)
   }
 }

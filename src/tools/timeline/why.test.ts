@@ -117,7 +117,7 @@ describe('timeline/why', () => {
     const entries = [asks(0), asks(1), ...viaRouter(1, 1), asks(2), ...viaRouter(2, 2)]
     const answers = marked(4, 2, 'answers', { because: ['question'] })
     const arrives = (id: number): TimelineEntry => received(3, { from: 1, to: 2, id, hops: 63 })
-    expect([[], [arrives(1)], [arrives(2)]].map(news => why([...entries, ...news, answers])[1])).toEqual(
+    expect([[], [arrives(1)], [arrives(2)]].map(update => why([...entries, ...update, answers])[1])).toEqual(
       [0, 1, 5].map(id => `1 because ${id}`),
     )
   })

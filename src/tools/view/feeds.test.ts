@@ -31,14 +31,14 @@ async function up(mode: 'sim' | 'inproc') {
   const state = mkdtempSync(join(tmpdir(), 'pn-view-'))
   onTestFinished(() => rmSync(state, { recursive: true }))
   const topology = chain(mode)
-  const said: string[] = []
-  const say = (text: string): void => void said.push(text)
+  const output: string[] = []
+  const say = (text: string): void => void output.push(text)
   const own = new FollowedFeed(
     mode === 'sim'
       ? simFeed(FEATURES, topology, { pace: 0, state, say })
       : inprocFeed(FEATURES, topology, state, say),
   )
-  await until(() => said.some(text => text.includes('is up')))
+  await until(() => output.some(text => text.includes('is up')))
   return { own, topology, directory: new LabDirectory('x', state) }
 }
 

@@ -7,7 +7,7 @@ import type { EntrySink, MarkEntry, TimelineEntry } from '../../node/watch/entri
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { DEATHS } from '../timeline/conditions.ts'
 
-const LOOK_MS = 500
+const POLL_MS = 500
 /** Longest reason that is shown, in characters. */
 const REASON_MAX = 200
 
@@ -81,7 +81,7 @@ export class HealthFollower {
   }
 
   async run(take: EntrySink, signal: AbortSignal): Promise<void> {
-    for (; !signal.aborted; await delay(LOOK_MS, null, { signal }).catch(() => {})) {
+    for (; !signal.aborted; await delay(POLL_MS, null, { signal }).catch(() => {})) {
       const marks = this.look(hostNowUs())
       if (marks.length > 0) take(marks)
     }

@@ -6,7 +6,7 @@ import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/link-faul
 import { TRAFFIC_FAULT, type TrafficRecord, trafficFaults } from '../../lab/netns/traffic-journal.ts'
 import { type JournalEntry, type LifecycleState, readSummary } from '../../lab/state/journal.ts'
 import { JournalTail } from '../../lab/state/journal-tail.ts'
-import { lifeOf, type NodeLife, stateOfLife } from '../../lab/state/node-life.ts'
+import { lifeOf, type NodeIncarnation, stateOfIncarnation } from '../../lab/state/node-incarnation.ts'
 import { findLink, type Topology } from '../../lab/topology/topology.ts'
 import type { FaultEntry } from '../../node/watch/entries.ts'
 
@@ -15,7 +15,7 @@ type Happening = Pick<FaultEntry, 'action' | 'targets' | 'options'>
 /** A hangup within this time before a node is found dead is taken as its death, in µs. */
 const DYING_US = 1_000_000
 
-const LIFE_AFTER: Readonly<Record<string, LifecycleState>> = {
+const STATE_AFTER: Readonly<Record<string, LifecycleState>> = {
   start: 'running',
   continue: 'running',
   pause: 'paused',
@@ -45,7 +45,7 @@ export class JournalFaults {
   private labId: string | null = null
   /** Offset of the first entry that has not been read, in bytes; null before the first read. */
   private position: number | null = null
-  private readonly lives = new Map<string, NodeLife>()
+  private readonly lives = new Map<string, NodeIncarnation>()
   /** The state of each node as the timeline has it, and as its process had it at the last look. */
   private readonly shown = new Map<string, LifecycleState>()
   private readonly seen = new Map<string, LifecycleState>()
@@ -118,11 +118,11 @@ export class JournalFaults {
     this.isGone = id === null || id !== this.labId
     const tail = this.isGone ? null : JournalTail.open(this.path, this.position ?? 'end')
     if (tail === null) return []
-    const [news, isFirst] = [tail.read(), this.position === null]
+    const [update, isFirst] = [tail.read(), this.position === null]
     this.position = tail.position
     tail.close()
-    if (news.length === 0 && !isFirst) return []
-    for (const entry of news) {
+    if (update.length === 0 && !isFirst) return []
+    for (const entry of update) {
       if (entry.kind === 'changed') this.changes++
       if (entry.kind !== 'process') continue
       this.lives.delete(entry.node)
@@ -130,10 +130,10 @@ export class JournalFaults {
     }
     const summary = readSummary(this.path)
     for (const { name } of this.topology.nodes) {
-      const life = lifeOf(summary, name)
-      if (life !== null) this.lives.set(name, life)
+      const incarnation = lifeOf(summary, name)
+      if (incarnation !== null) this.lives.set(name, incarnation)
     }
-    return news
+    return update
   }
 
   private linkFaultOf(what: string, value: unknown): Happening | null {
@@ -158,11 +158,12 @@ export class JournalFaults {
   /** Only a change counts, since a command writes to the journal shortly before or after it sends its signal. */
   private ofProcesses(nowUs: number): FaultEntry[] {
     return [...this.lives].flatMap(([node, latest]) => {
-      const life = stateOfLife(latest)
+      const incarnation = stateOfIncarnation(latest)
       const before = this.seen.get(node) ?? 'running'
-      this.seen.set(node, life)
-      if (life === before) return []
-      if (life !== 'ended') return this.ofNode(life === 'paused' ? 'pause' : 'continue', node, nowUs)
+      this.seen.set(node, incarnation)
+      if (incarnation === before) return []
+      if (incarnation !== 'ended')
+        return this.ofNode(incarnation === 'paused' ? 'pause' : 'continue', node, nowUs)
       const hangup = this.hangups.get(node)
       const isRecent = hangup !== undefined && nowUs - hangup.us < DYING_US
       return isRecent ? this.ofNode(hangup.action, node, hangup.us) : this.ofNode('kill', node, nowUs)
@@ -171,11 +172,11 @@ export class JournalFaults {
 
   /** @returns nothing if the timeline has that state already */
   private ofNode(action: string, node: string, us: number): FaultEntry[] {
-    const life = LIFE_AFTER[action] ?? 'ended'
+    const incarnation = STATE_AFTER[action] ?? 'ended'
     const before = this.shown.get(node) ?? 'running'
-    const isNews = action === 'start' || (life !== before && before !== 'ended')
+    const isNews = action === 'start' || (incarnation !== before && before !== 'ended')
     if (!isNews || !this.topology.nodes.some(({ name }) => name === node)) return []
-    this.shown.set(node, life)
+    this.shown.set(node, incarnation)
     if (action === 'start') this.startsUs.set(node, us)
     return [{ type: 'fault', us, ...on(action, node) }]
   }

@@ -51,6 +51,6 @@ async function runProbe(
     // The program may end in the middle of a line.
     if (line.endsWith('}]')) take(JSON.parse(line) as TimelineEntry[])
   })
-  const [said, [code, by]] = await Promise.all([text(child.stderr), once(child, 'close')])
-  if (!signal.aborted) throw new Error(said.trim() || `its program ended with ${by ?? code}`)
+  const [output, [code, by]] = await Promise.all([text(child.stderr), once(child, 'close')])
+  if (!signal.aborted) throw new Error(output.trim() || `its program ended with ${by ?? code}`)
 }

@@ -67,15 +67,15 @@ export class LinkFrames {
     this.node = node
     this.frame = frame
     this.names = lab.links(node, control => ends.map(end => control.get(end.interface).name))
-    const doing = `capture the packets of ${node}`
-    this.fd = orThrow(shim.packetOpen(lab.namespacePath(node)), doing)
+    const action = `capture the packets of ${node}`
+    this.fd = orThrow(shim.packetOpen(lab.namespacePath(node)), action)
     widenReceiveBuffer(shim, this.fd, BUFFER_BYTES)
     this.findRoles()
     // One socket for all interfaces keeps the order of a packet that the host forwards.
-    orThrow(shim.packetBind(this.fd, 0), doing)
-    this.arena = orThrow(shim.bindArena(frame), doing)
+    orThrow(shim.packetBind(this.fd, 0), action)
+    this.arena = orThrow(shim.bindArena(frame), action)
     const port = shim.attach(this.fd, this.arena, new Int32Array(DESC_WORDS), new Float64Array(1), onReadable)
-    this.port = orThrow(port, doing) as PortId
+    this.port = orThrow(port, action) as PortId
     this.resume()
   }
 

@@ -57,7 +57,8 @@ export class MachineFollower {
     })
     this.reports = messagesOf(stdout)
     this.ended = Promise.all([exited, text(stderr)]).then(
-      ([code, said]) => new StackError('ERR_HOST', said.trim() || `its watcher ended with exit code ${code}`),
+      ([code, output]) =>
+        new StackError('ERR_HOST', output.trim() || `its watcher ended with exit code ${code}`),
       (error: Error) => error,
     )
   }

@@ -29,7 +29,7 @@ import type { LabControls } from './service/shown.ts'
 import { followVerdict } from './verdict-follower.ts'
 import { WatchFollower } from './watch-follower.ts'
 
-const LOOK_MS = 100
+const POLL_MS = 100
 /** Time that entries wait for earlier ones of other nodes, and for faults, in µs. */
 const MERGE_US = 300_000
 /** Longest time that entries wait for the first steps of a node that starts, in µs. */
@@ -114,7 +114,7 @@ export class NamespaceFeed implements Feed {
       followVerdict(this, merger.take, ended.signal),
     )
     try {
-      for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {
+      for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(POLL_MS)) {
         const us = hostNowUs()
         merger.take([...health.see(faults.news(us)), ...this.pings.news.splice(0)])
         if (faults.changes > changes && this.isOutdated()) {

@@ -20,7 +20,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
   const addresses = links.flatMap(link => link.addresses.map(cidrAddress))
   const running = Object.entries(services).flatMap(([service, config]) => (config ? [service] : []))
   let follower: WatchFollower | null = null
-  const look = (): void => follower?.lookAtPlumbing()
+  const poll = (): void => follower?.lookAtPlumbing()
   const verdict = (): Promise<Verdict> => client.verdict().catch(() => unreadVerdict(Date.now()))
   return {
     verdict,
@@ -37,7 +37,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
     },
     origin: 'one node',
     controls: {
-      ...portControls(() => client, look),
+      ...portControls(() => client, poll),
       abilities: () => ({ actions: [], canPlumb: true, pace: null }),
       happen: async () => {
         throw new StackError('ERR_NOT_SUPPORTED', 'faults need a lab', { hint: 'show one: putnext view LAB' })
@@ -59,9 +59,9 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
         onUnreachable: ({ message }) =>
           sink([{ type: 'finding', us: hostNowUs(), text: message, isProblem: true }]),
       })
-      const looks = setInterval(look, PLUMBING_MS)
+      const pollTimer = setInterval(poll, PLUMBING_MS)
       await Promise.all([follower.run(signal), followVerdict({ verdict }, sink, signal)]).finally(() =>
-        clearInterval(looks),
+        clearInterval(pollTimer),
       )
     },
   }

@@ -2,7 +2,7 @@
 
 import { faultWarnings } from '../../lab/file/events/fault-warnings.ts'
 import { askInprocVerdict, askLab, labClient } from '../../lab/inproc/lab-client.ts'
-import type { LabNews } from '../../lab/inproc/lab-port.ts'
+import type { LabNotice } from '../../lab/inproc/lab-port.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import { readFault } from '../../lab/kinds/read-fault.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
@@ -53,9 +53,9 @@ export function oneProcessFeed(features: Features, directory: LabDirectory, topo
       try {
         signal.throwIfAborted()
         const watcher = labClient(directory).interruptedBy(signal)
-        for await (const news of watcher.follow<LabNews>(method, '/watch', undefined, signal)) {
-          pace = news.pace
-          sink(health.see(news.entries))
+        for await (const update of watcher.follow<LabNotice>(method, '/watch', undefined, signal)) {
+          pace = update.pace
+          sink(health.see(update.entries))
         }
       } catch (error) {
         const hasEnded = error instanceof StackError && error.code === 'ERR_HANGUP'

@@ -18,11 +18,11 @@ interface Reply {
   readonly text: string
 }
 
-async function open(place: PageListenOptions = {}, given: Partial<LabControls> | null = {}) {
+async function open(listenOptions: PageListenOptions = {}, given: Partial<LabControls> | null = {}) {
   const happened: string[] = []
   const controls = given && ({ happen: async what => void happened.push(what), ...given } as LabControls)
   const timeline = new Timeline({ name: 'lab', mode: 'sim', nodes: [], links: [] })
-  const page = await openPage({ timeline, controls, origin: 'a test' }, place)
+  const page = await openPage({ timeline, controls, origin: 'a test' }, listenOptions)
   onTestFinished(() => page.close())
   const { port, search } = new URL(page.url)
   const ask = (path: string, headers: Record<string, string> = {}, body?: string): Promise<Reply> =>

@@ -30,8 +30,8 @@ const hostOf = (address: string): string =>
   address === '0.0.0.0' || address === '::' ? hostname() : address.includes(':') ? `[${address}]` : address
 
 /** @throws StackError if the host refuses the address or the port */
-export async function openPage(shown: Shown, place: PageListenOptions = {}): Promise<OpenPage> {
-  const { address = LOOPBACK, port = 0, needsTicket = false } = place
+export async function openPage(shown: Shown, listenOptions: PageListenOptions = {}): Promise<OpenPage> {
+  const { address = LOOPBACK, port = 0, needsTicket = false } = listenOptions
   if (isIP(address) === 0)
     throw new StackError('ERR_BAD_ADDRESS', `"${address}" is not an IP address`, {
       hint: 'name an address of this machine, or 0.0.0.0 for all',

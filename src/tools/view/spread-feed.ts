@@ -22,7 +22,7 @@ import { namespaceControls } from './namespace-controls.ts'
 import { PagePings } from './node-commands.ts'
 import type { LabControls } from './service/shown.ts'
 
-const LOOK_MS = 100
+const POLL_MS = 100
 /** Longest time that entries wait for those of a slow machine, in µs. */
 const LATE_US = 15_000_000
 /** Time after a machine's failure in which the end of the whole lab is taken as its cause, in ms. */
@@ -81,7 +81,7 @@ export class SpreadFeed implements Feed {
       watched--
     })
     try {
-      for (; !signal.aborted && watched > 0; await delay(LOOK_MS)) {
+      for (; !signal.aborted && watched > 0; await delay(POLL_MS)) {
         merger.take(this.pings.news.splice(0))
         const reportedUs = Math.min(...this.followers.map(({ untilUs }) => untilUs))
         merger.release(Math.max(reportedUs, hostNowUs() - LATE_US))
@@ -97,7 +97,7 @@ export class SpreadFeed implements Feed {
 
   /** A lab that ends closes the connections to its machines before its state shows the end. */
   private async isEnding(): Promise<boolean> {
-    for (let ms = 0; ms < ENDING_MS && this.endOfLab().length === 0; ms += LOOK_MS) await delay(LOOK_MS)
+    for (let ms = 0; ms < ENDING_MS && this.endOfLab().length === 0; ms += POLL_MS) await delay(POLL_MS)
     return this.endOfLab().length > 0
   }
 

@@ -30,24 +30,24 @@ export async function followVerdict(
   const findings = new VerdictFindings({ measures: 'nothing', expect: expectedKinds(feed.expect) })
   let before = first
   let isOver = false
-  const look = async (isLast: boolean): Promise<void> => {
+  const poll = async (isLast: boolean): Promise<void> => {
     const verdict = await feed.verdict()
     before ??= verdict
     // The timeline shows by itself that a process has died or does not answer.
     const deviations = verdictBetween(before, verdict).deviations.filter(
       ({ place }) => place !== UNREAD_PLACE && place !== LOST_PLACE,
     )
-    const news = isOver ? [] : findings.news({ deviations, lateness: [] }, isLast)
-    if (news.length > 0) take(news.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
+    const update = isOver ? [] : findings.news({ deviations, lateness: [] }, isLast)
+    if (update.length > 0) take(update.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
   }
   const follow = async (): Promise<void> => {
     while (!signal.aborted) {
       const beganMs = performance.now()
-      await look(false)
+      await poll(false)
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FACTOR * (performance.now() - beganMs))
       await delay(Math.max(READ_MS, pauseMs), null, { signal }).catch(() => {})
     }
-    await look(true)
+    await poll(true)
   }
   const givenUp = new Promise<void>(resolve =>
     signal.addEventListener('abort', () => setTimeout(resolve, LAST_MS).unref(), { once: true }),

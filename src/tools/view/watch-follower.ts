@@ -6,9 +6,9 @@ import { requestWatch, takeWatchRequests } from '../../node/watch/watch-request.
 
 const RETRY_MS = 50
 /** Shortest time between two requests for the plumbing, in ms. Each takes time from the node's packets. */
-const LOOK_PAUSE_MS = 500
+const POLL_PAUSE_MS = 500
 /** The same for a busy node. It is then asked once a second, whether a page shows its plumbing or not. */
-const BUSY_LOOK_PAUSE_MS = 900
+const BUSY_POLL_PAUSE_MS = 900
 /** Failed attempts in a row after which a node that should run is reported. */
 const FAILURES_REPORTED = 200
 
@@ -81,7 +81,7 @@ export class WatchFollower {
     const done = (): void => {
       this.isLooking = false
     }
-    const pause = (): void => void setTimeout(done, this.isBusy ? BUSY_LOOK_PAUSE_MS : LOOK_PAUSE_MS).unref()
+    const pause = (): void => void setTimeout(done, this.isBusy ? BUSY_POLL_PAUSE_MS : POLL_PAUSE_MS).unref()
     this.watch.askPlumbing().then(pause, pause)
   }
 }

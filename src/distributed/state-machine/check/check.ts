@@ -4,7 +4,7 @@ import { parseSeeds, type SeedList, seedsIn, shardOf } from '../../../lab/sim/se
 import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
-import { copySite, withPlace } from '../../../stack/base/user-code.ts'
+import { copySite, withLocation } from '../../../stack/base/user-code.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
 import { Rehearsals } from './alone.ts'
 import { runGroup } from './group-run.ts'
@@ -133,7 +133,7 @@ export async function checkOrReject(
   if (failure === null) return report
   const { mistake, seed } = failure
   // Test runners print only the message.
-  const lines = [`${machine.name}: ${withPlace(mistake.message, mistake.place)}`, `hint: ${mistake.hint}`]
+  const lines = [`${machine.name}: ${withLocation(mistake.message, mistake.place)}`, `hint: ${mistake.hint}`]
   if (seed !== null)
     lines.push(
       `seed ${seed} failed; to repeat it, run this test with PUTNEXT_SEED=${seed}, or pass seeds: [${seed}]`,

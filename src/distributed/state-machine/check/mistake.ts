@@ -1,6 +1,6 @@
 /** The rules that the check tests, and the error for a broken one. */
 import { readFileSync } from 'node:fs'
-import { placeIn } from '../../../stack/base/user-code.ts'
+import { locationIn } from '../../../stack/base/user-code.ts'
 import type { StateMachine } from '../definition.ts'
 
 export const RULES = {
@@ -42,7 +42,7 @@ export class Mistake extends Error {
 
 /** Finds the line at which a definition names a function. If its text does not show that, it is the definition's line. */
 export function hookLocation(machine: StateMachine, hook: string): string | null {
-  const site = placeIn(machine, null)
+  const site = locationIn(machine, null)
   const [, file, line] = /^(.*):(\d+)$/.exec(site ?? '') ?? []
   if (file === undefined || !/^\w+$/.test(hook)) return site
   const naming = new RegExp(`(^|[{,])\\s*\\*?${hook}\\s*([(:,]|$)`)

@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import { placeIn, thrownMessage } from '../../../stack/base/user-code.ts'
+import { locationIn, thrownMessage } from '../../../stack/base/user-code.ts'
 import { decodeArgument, encodingError, resultReply } from '../calls.ts'
 import { commandContext } from '../context.ts'
 import type { StateMachine } from '../definition.ts'
@@ -110,8 +110,8 @@ export class Subject {
   /** @param hook - the function whose line is given, unless `error` has a better one */
   mistake(rule: MachineRule, hook: string, text: string, hint: string, error?: unknown): Mistake {
     const { machine } = this
-    const site = placeIn(machine, null)
-    const thrownAt = error instanceof Error ? placeIn(machine, error) : null
+    const site = locationIn(machine, null)
+    const thrownAt = error instanceof Error ? locationIn(machine, error) : null
     const isInFile = thrownAt?.replace(/\d+$/, '') === site?.replace(/\d+$/, '')
     return new Mistake(rule, text, { hint, place: isInFile ? thrownAt : hookLocation(machine, hook) })
   }
@@ -207,7 +207,7 @@ export class Subject {
       const hint = 'it must return an argument in every state, also in the first'
       throw new Mistake('calls', `${who} throws: ${thrownMessage(error)}`, {
         hint,
-        place: placeIn(this.machine, error),
+        place: locationIn(this.machine, error),
       })
     }
     return { name, argument: this.encode(value, 'argument', name) }
@@ -324,7 +324,7 @@ function noteHostRead({ call, gives, trace }: HostRead): boolean {
   const isValue = gives === 'time' || gives === 'random'
   hostRead ??= new Mistake('host', text, {
     hint: (isValue ? hostHint : null) ?? HOST_HINTS[gives],
-    place: placeIn(subject.machine, trace),
+    place: locationIn(subject.machine, trace),
   })
   return true
 }

@@ -11,12 +11,12 @@ import { dirname, join } from 'node:path'
 import { KEEPER_VARIABLE } from '../../../node/base/keeper-variable.ts'
 import { ownFileOf, withOwnFile } from '../../../node/config/meaning.ts'
 import {
-  type LifeOutcome,
-  type LifeProcess,
+  type IncarnationOutcome,
+  type IncarnationProcess,
   type NodePlan,
   type RunNode,
-  runLife,
-} from '../../../node/process/node-life.ts'
+  runIncarnation,
+} from '../../../node/process/incarnation.ts'
 import {
   forwardConnection,
   listPublished,
@@ -42,7 +42,7 @@ type Forward = (socket: Socket, port: number, stranger: string | undefined) => v
 export const keepNode: RunNode = (plan, own) => new NodeProcessSupervisor(plan, own).run()
 
 class NodeProcessSupervisor {
-  private readonly own: LifeProcess
+  private readonly own: IncarnationProcess
   private readonly plan: NodePlan
   private readonly folder: string
   /** Null once the first life was ready. */
@@ -50,11 +50,11 @@ class NodeProcessSupervisor {
   /** Passes a connection of a published port to the current life; null between lives. */
   private forward: Forward | null = null
   private published: readonly AddressInfo[] = []
-  private outcome: LifeOutcome
+  private outcome: IncarnationOutcome
   /** Ends the keeper with an error that no image has caused. */
   private readonly fatal = new AbortController()
 
-  constructor(plan: NodePlan, own: LifeProcess) {
+  constructor(plan: NodePlan, own: IncarnationProcess) {
     this.own = own
     this.plan = plan
     this.folder = imagesFolder(plan.config, dirname(plan.file))
@@ -62,7 +62,7 @@ class NodeProcessSupervisor {
     this.outcome = { name: plan.config.name, uptimeSeconds: 0, arenaWhole: true, fault: null, leak: '' }
   }
 
-  async run(): Promise<LifeOutcome> {
+  async run(): Promise<IncarnationOutcome> {
     const { config, events, file, published } = this.plan
     const machine = new HostMachine()
     const { disk } = machine.beginLife()
@@ -97,7 +97,7 @@ class NodeProcessSupervisor {
     control.stop.throwIfAborted()
     this.outcome = images.current?.packages.length
       ? await this.liveInChild(unpacked ?? `${PACKAGE_ROOT}dist/cli/main.js`, control)
-      : await runLife(this.plan, {
+      : await runIncarnation(this.plan, {
           signal: control.stop,
           ...(await incarnationOf(this.plan.features, this.plan.config, images, {
             ...control,
@@ -138,7 +138,7 @@ class NodeProcessSupervisor {
     ]
   }
 
-  private liveInChild(program: string, control: RunControl): Promise<LifeOutcome> {
+  private liveInChild(program: string, control: RunControl): Promise<IncarnationOutcome> {
     const { env, outputFlags } = this.own
     const { hangMs } = this.plan.config.centre!
     withholdDescriptors()
@@ -161,7 +161,7 @@ class NodeProcessSupervisor {
         if (socket !== undefined && unsent.delete(socket)) socket.destroy()
       })
     }
-    let outcome: LifeOutcome | null = null
+    let outcome: IncarnationOutcome | null = null
     let failure: string | null = null
     let limitMs = Math.max(START_MS, hangMs)
     let silentMs = 0

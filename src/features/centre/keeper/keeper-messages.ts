@@ -5,7 +5,7 @@
 
 import type { AddressInfo } from 'node:net'
 import type { Node } from '../../../node/node.ts'
-import type { LifeOutcome } from '../../../node/process/node-life.ts'
+import type { IncarnationOutcome } from '../../../node/process/incarnation.ts'
 import type { Crash } from '../managed/image.ts'
 
 /** Interval between heartbeats, in ms. */
@@ -30,7 +30,7 @@ export type ChildMessage =
   | { readonly putnext: 'ready'; readonly ipc: string | null }
   | { readonly putnext: 'own'; readonly file: unknown }
   | { readonly putnext: 'restart'; readonly reason: string }
-  | { readonly putnext: 'ended'; readonly outcome: LifeOutcome }
+  | { readonly putnext: 'ended'; readonly outcome: IncarnationOutcome }
   | { readonly putnext: 'failed'; readonly reason: string }
 
 /**

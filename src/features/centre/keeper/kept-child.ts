@@ -7,11 +7,11 @@ import { dirname } from 'node:path'
 import { KEEPER_VARIABLE } from '../../../node/base/keeper-variable.ts'
 import type { Node } from '../../../node/node.ts'
 import {
-  type LifeOutcome,
-  type LifeProcess,
+  type IncarnationOutcome,
+  type IncarnationProcess,
   type NodePlan,
-  runLife,
-} from '../../../node/process/node-life.ts'
+  runIncarnation,
+} from '../../../node/process/incarnation.ts'
 import { forwardConnection, listPublished, PUBLISHED_CONNECTIONS_MAX } from '../../../node/process/publish.ts'
 import { resetSocket } from '../../../stack/base/reset-socket.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
@@ -52,11 +52,11 @@ class SupervisedChild {
     forwardConnection(socket, this.node, port, stranger)
   }
 
-  async run(plan: NodePlan, { signal }: LifeProcess): Promise<LifeOutcome> {
+  async run(plan: NodePlan, { signal }: IncarnationProcess): Promise<IncarnationOutcome> {
     try {
       const images = await openImages(plan.config, dirname(plan.file), new HostDisk(null))
       images.onChange = () => void send({ putnext: 'trial', id: trialOf(images) })
-      const outcome = await runLife(plan, {
+      const outcome = await runIncarnation(plan, {
         signal: AbortSignal.any([signal, this.stop.signal]),
         ...(await incarnationOf(
           plan.features,

@@ -1,7 +1,7 @@
 /** Runs dnsperf(1), the standard load generator for DNS servers. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { type LoadTimes, PATIENCE_MS } from '../../../tools/bench/harness/harness.ts'
+import { type LoadTimes, TIMEOUT_MS } from '../../../tools/bench/harness/harness.ts'
 import { unlessStarved } from '../../../tools/bench/harness/loads.ts'
 import { outputIn, type PeerSite } from '../../../tools/bench/harness/peers.ts'
 
@@ -21,7 +21,7 @@ export async function runDnsperf(
   { seconds, isTrial, signal }: Omit<LoadTimes, 'warmupSeconds'>,
 ): Promise<number> {
   const args = ['-s', server, '-d', queries, '-l', String(seconds)]
-  const text = await outputIn(site, 'dnsperf', args, seconds * 1_000 + PATIENCE_MS, signal)
+  const text = await outputIn(site, 'dnsperf', args, seconds * 1_000 + TIMEOUT_MS, signal)
   return unlessStarved(parseDnsperf(text), { seconds, warmupSeconds: 0, isTrial }).perSecond
 }
 

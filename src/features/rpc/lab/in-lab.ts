@@ -4,9 +4,9 @@ import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabModule, LabNode } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { tellsTransports } from '../../../stack/inet/filter/distinguishes-transports.ts'
 import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
 import type { FilterHook } from '../../../stack/inet/filter/rules/rule-set.ts'
-import { tellsTransports } from '../../../stack/inet/filter/tells-transports.ts'
 import { transportKey } from '../transport-key.ts'
 
 interface TransportKey {

@@ -10,7 +10,7 @@ import type { StateMachine } from '../../../distributed/state-machine/definition
 import { parseSeeds, type SeedList, shardOf } from '../../../lab/sim/seeds.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { forShell } from '../../../stack/base/text/shell.ts'
-import { withPlace } from '../../../stack/base/user-code.ts'
+import { withLocation } from '../../../stack/base/user-code.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { type CaseResult, printResults } from '../../../tools/cli/module/check-report.ts'
@@ -67,7 +67,7 @@ function resultsOf(machine: StateMachine, outcome: CheckOutcome, file: string): 
     return {
       ...kept,
       ok: false,
-      problem: withPlace(text, place),
+      problem: withLocation(text, place),
       hint: `${mistake.hint}\n${more}`,
       cause: { text, place },
       ...(seed !== null && { seed }),

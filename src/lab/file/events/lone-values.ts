@@ -11,7 +11,7 @@ export function refuseLoneValues(asked: UntimedEvent, results: readonly UntimedE
   const [first = [], ...others] = results.map(({ options }) => loneImpairKeys({ impair: options }))
   const lone = first.find(
     ({ path, message }) =>
-      path[1]! in asked.options && others.every(remarks => remarks.some(one => one.message === message)),
+      path[1]! in asked.options && others.every(notes => notes.some(one => one.message === message)),
   )
   if (lone === undefined) return
   const keep =

@@ -70,11 +70,11 @@ class Mistake extends RangeError {
 }
 
 /** Gives a line to the errors of `read`. */
-function at<T>(place: { readonly line: number }, read: () => T): T {
+function at<T>(location: { readonly line: number }, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    throw new Mistake(place, (error as Error).message)
+    throw new Mistake(location, (error as Error).message)
   }
 }
 
@@ -109,32 +109,32 @@ function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
 const widthOf = (rows: readonly Row[]): number => Math.max(...rows.map(({ cells }) => cells.length))
 
 /** The last line above the numbers that names their columns. */
-function headerOf(remarks: readonly Remark[], rows: readonly Row[]): Header | null {
+function headerOf(notes: readonly Remark[], rows: readonly Row[]): Header | null {
   const width = widthOf(rows)
   const endsWhole = (column: number): boolean =>
     isWhole(Number.parseFloat(rows.at(-1)!.cells[column]?.replace(',', '.') ?? ''))
-  for (const remark of remarks.filter(({ line }) => line < rows[0]!.line).reverse()) {
-    const columns = at(remark, () => columnsOf(remark.text, width))
+  for (const note of notes.filter(({ line }) => line < rows[0]!.line).reverse()) {
+    const columns = at(note, () => columnsOf(note.text, width))
     if (columns === null) continue
-    const isProse = remark.isComment && columns.names.some(name => name.split(' ').length > 4)
+    const isProse = note.isComment && columns.names.some(name => name.split(' ').length > 4)
     // "CDF, sizes in KB" is a title.
     const isTitle = width === 2 && columns.share === 0 && !endsWhole(0) && endsWhole(1)
     if (isProse || isTitle) continue
     // MATLAB's comments begin with %.
-    const mayBeComment = remark.isComment || remark.text.startsWith('%')
+    const mayBeComment = note.isComment || note.text.startsWith('%')
     if (mayBeComment && width === 2 && columns.share === 0 && Number(rows.at(-1)!.cells[1]) === 1)
       throw new Mistake(
-        remark,
+        note,
         'this may be a title, or put the shares first: write "size cdf" or "cdf size" without #',
       )
-    return { ...columns, ...remark }
+    return { ...columns, ...note }
   }
   return null
 }
 
 /** The bytes in one unit of a size that has none of its own. */
-function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: number): number {
-  const said = remarks.flatMap(({ line, text, isComment }) => {
+function unitOf(notes: readonly Remark[], header: Header | null, firstLine: number): number {
+  const messages = notes.flatMap(({ line, text, isComment }) => {
     const isNames = line < firstLine && !isComment
     const units =
       text === header?.text
@@ -142,18 +142,18 @@ function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: nu
         : [...declaredUnits(text), ...(isNames ? mentionedUnits(text) : [])]
     return units.map(unit => ({ line, unit, bytes: at({ line }, () => bytesOfUnit(unit)) }))
   })
-  const [first] = said
-  const other = said.find(({ bytes }) => bytes !== first!.bytes)
+  const [first] = messages
+  const other = messages.find(({ bytes }) => bytes !== first!.bytes)
   if (other !== undefined)
     throw new Mistake(
       other,
       `this says "${other.unit}", but line ${first!.line} says "${first!.unit}": keep one`,
     )
-  const binary = remarks.find(({ text }) => /\b1,?024 ?(?:b|bytes)\b|= ?1,?024\b/i.test(text))
+  const binary = notes.find(({ text }) => /\b1,?024 ?(?:b|bytes)\b|= ?1,?024\b/i.test(text))
   if (binary !== undefined && first !== undefined && first.bytes % 1_000 === 0)
     throw new Mistake(binary, `"${first.unit}" counts in thousands: for 1,024, write KiB or MiB`)
   if (first !== undefined) return first.bytes
-  for (const { line, text } of remarks) {
+  for (const { line, text } of notes) {
     const words = text.split(/\s+/).length
     const isShort = line < firstLine && words <= HEADER_WORDS_MAX
     const mayBeHeader =

@@ -10,13 +10,13 @@ import { keptValues } from './plain-events.ts'
 import {
   addressesOfNode,
   type NodeTraffic,
+  type TrafficDirection,
   type TrafficFault,
-  type TrafficWay,
   trafficName,
 } from './traffic.ts'
 
-const SOUND: TrafficWay = { isCut: false, impair: null }
-const isSound = ({ isCut, impair }: TrafficWay): boolean => !isCut && impair === null
+const SOUND: TrafficDirection = { isCut: false, impair: null }
+const isSound = ({ isCut, impair }: TrafficDirection): boolean => !isCut && impair === null
 
 /**
  * @param event - `cut`, `join`, `impair` without `keep`, or `clear`
@@ -29,7 +29,7 @@ export function faultAfter(
   { action, options: { from, ...values } }: LabEvent,
 ): TrafficFault | null {
   const before = faults.find(one => trafficName(one) === trafficName(traffic))
-  const changed = (way: TrafficWay, isMeant: boolean): TrafficWay => {
+  const changed = (way: TrafficDirection, isMeant: boolean): TrafficDirection => {
     // As on a link, each cut replaces the previous one.
     if (action === 'cut' || action === 'join') return { ...way, isCut: action === 'cut' && isMeant }
     if (!isMeant) return way

@@ -20,15 +20,15 @@ const LINK_ACTIONS: readonly string[] = ['cut', 'join', 'impair', 'clear', 'rese
 export type { NodeTraffic }
 
 /** The faults of one direction. */
-export interface TrafficWay {
+export interface TrafficDirection {
   readonly isCut: boolean
   readonly impair: ImpairInput | null
 }
 
 /** The faults of one target, for the packets that its node sends (`out`) and receives (`in`). */
 export interface TrafficFault extends NodeTraffic {
-  readonly out: TrafficWay
-  readonly in: TrafficWay
+  readonly out: TrafficDirection
+  readonly in: TrafficDirection
 }
 
 export const trafficName = ({ node, peer, port }: NodeTraffic): string =>

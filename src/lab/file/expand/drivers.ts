@@ -63,10 +63,10 @@ export function withDrivers(
 ): Map<LabLink, number> {
   const done = new Map<string, LabLink>()
   const names = [...links.keys()].map(({ name }) => name)
-  for (const [link, place] of links) {
-    const path: LabKeyPath = ['links', place]
+  for (const [link, position] of links) {
+    const path: LabKeyPath = ['links', position]
     // A link that is written as text has no keys, but a string has a method `at`.
-    const { driver, lower = [], at, mtu }: Partial<PairInput> = { ...Object(input.links[place]) }
+    const { driver, lower = [], at, mtu }: Partial<PairInput> = { ...Object(input.links[position]) }
     const entries = link.ends.map(({ node }) => [node, at?.[node]?.driver ?? driver] as const)
     const lacking = entries.filter(([, entry]) => entry === undefined)
     if (lacking.length === entries.length && lower.length === 0) {
@@ -96,5 +96,5 @@ export function withDrivers(
       driver: { at: Object.fromEntries(entries) as never, lower, ...(given !== undefined && { mtu: given }) },
     })
   }
-  return new Map([...links].map(([{ name }, place]) => [done.get(name)!, place]))
+  return new Map([...links].map(([{ name }, position]) => [done.get(name)!, position]))
 }

@@ -25,24 +25,24 @@ import { asRouted } from './switched.ts'
 const DELAY_MS = 200
 const DELAY_MS_MAX = 600_000
 
-/** @param places - each link's index in the file */
+/** @param positions - each link's index in the file */
 export function expandRoutes(
   features: Features,
   input: LabInput,
   lab: Topology,
-  places: ReadonlyMap<LabLink, number>,
+  positions: ReadonlyMap<LabLink, number>,
   complain: Complain,
 ): Topology {
-  for (const [{ cost, ends }, place] of places) {
+  for (const [{ cost, ends }, position] of positions) {
     if (cost === undefined) continue
     if (input.routing === 'none')
       complain(
-        ['links', place, 'cost'],
+        ['links', position, 'cost'],
         'with "routing: none" the lab chooses no paths: set the cost in your routing daemon',
       )
     else if (ends.every(end => nodeOf(lab, end.node).kind === 'switch'))
       complain(
-        ['links', place, 'cost'],
+        ['links', position, 'cost'],
         'routes do not see a link between switches: set the cost on the link of a router',
       )
   }

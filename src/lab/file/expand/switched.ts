@@ -71,11 +71,11 @@ export function joinSwitched(
   const joined = new Map<LabLink, number>()
   // Number segments too, in file order, so that appending a link changes no existing subnet.
   const next = (...names: string[]): number => numbers.give('subnets', names, 0)
-  for (const [link, place] of links) {
+  for (const [link, position] of links) {
     const name = groupOf(link)
     if (name === null) {
       const one = link.kind === 'pair' ? link : inSubnets(link, subnetsOf(next(link.name)), numbers)
-      joined.set(one, place)
+      joined.set(one, position)
       continue
     }
     const isFirst = !groups.has(name)
@@ -95,7 +95,7 @@ export function joinSwitched(
       if (number > MEMBERS_MAX) return { ...end, addresses: [] }
       return { ...end, addresses: group.subnets.map(subnet => hostAt(subnet, number)) }
     })
-    joined.set({ ...link, ends, subnets: isFirst ? group.subnets : [] }, place)
+    joined.set({ ...link, ends, subnets: isFirst ? group.subnets : [] }, position)
   }
   return joined
 }

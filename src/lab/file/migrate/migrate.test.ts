@@ -10,7 +10,7 @@ import { namespaceConfigOf } from '../namespace-wiring.ts'
 
 /** `a` has one link, `r` has two, and `z` has none. */
 function read(nodes: object, top: object = {}, options: LabFileOptions = {}) {
-  const said: string[] = []
+  const output: string[] = []
   const file = {
     version: 1,
     name: 'old',
@@ -18,8 +18,8 @@ function read(nodes: object, top: object = {}, options: LabFileOptions = {}) {
     links: ['a -- r', 'r -- h'],
     ...top,
   }
-  const lab = parseLab('f', JSON.stringify(file), { warn: text => said.push(text), ...options })
-  return { lab, said: said.join('\n'), node: (name: string) => nodeOf(lab, name) }
+  const lab = parseLab('f', JSON.stringify(file), { warn: text => output.push(text), ...options })
+  return { lab, said: output.join('\n'), node: (name: string) => nodeOf(lab, name) }
 }
 
 const chain = (rule: string, before = ''): string =>

@@ -211,7 +211,7 @@ function smallMtus(input: LabInput, topology: Topology): Complaint[] {
 }
 
 /** `tap` is another name for the key of `autopush` that means the links. */
-function rivalDrivers(input: LabInput, { mode, ethernet }: Topology): Complaint[] {
+function conflictingDrivers(input: LabInput, { mode, ethernet }: Topology): Complaint[] {
   const other = ethernet === true ? 'ethernet' : 'tun'
   const check = (path: LabKeyPath, { tap, [other]: same }: LabInput['autopush'] = {}): Complaint[] =>
     mode === 'netns' && tap && same && !isDeepStrictEqual(tap, same)
@@ -234,7 +234,7 @@ export function migrateLab<Input extends LabInput>(
   topology: Topology,
   directory: string,
 ): Migrated<Input> {
-  const [remarks, complaints] = [kernelKeys(input), rivalDrivers(input, topology)]
+  const [remarks, complaints] = [kernelKeys(input), conflictingDrivers(input, topology)]
   // The stacks of an Ethernet lab have never had these names.
   if (topology.ethernet === true) return { input, complaints, remarks }
   const migration = new Migration(input, topology, directory)

@@ -112,9 +112,9 @@ export class ShortestPaths {
           costs[edge.target] = cost
           lastHops[edge.target] = edge
           firstHops[edge.target] = firstHops[here] ?? edge
-          let place = waiting.length
-          for (; waiting[place - 1]!.cost > cost; place--) waiting[place] = waiting[place - 1]!
-          waiting[place] = { here: edge.target, cost }
+          let position = waiting.length
+          for (; waiting[position - 1]!.cost > cost; position--) waiting[position] = waiting[position - 1]!
+          waiting[position] = { here: edge.target, cost }
         }
       }
     }

@@ -112,11 +112,11 @@ function routesToSplit(
   paths: ShortestPaths,
 ): PlannedRoute[][] {
   const reached = ends.filter(({ node }) => node === start || paths.firstHop(node) !== undefined)
-  const pieces = reached.map(end => linkAt(working, end.node, end.interface) ?? end)
-  if (new Set(pieces).size < 2) return []
-  const own = pieces[reached.findIndex(({ node }) => node === start)]
+  const parts = reached.map(end => linkAt(working, end.node, end.interface) ?? end)
+  if (new Set(parts).size < 2) return []
+  const own = parts[reached.findIndex(({ node }) => node === start)]
   return reached
-    .filter((_, i) => pieces[i] !== own)
+    .filter((_, i) => parts[i] !== own)
     .flatMap(({ node, addresses }) =>
       addresses.map(to =>
         routesOver(paths.hopsTowards([nodeIndex(working, node)]), subnetOf(asHostRoute(to))),

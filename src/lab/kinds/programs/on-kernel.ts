@@ -59,7 +59,7 @@ export async function startOnKernel(
   try {
     // Another user may open them as /dev/stdout.
     for (const { far } of pipes) fchmodSync(far, 0o666)
-    child = spawnProgram({ ...lab.place, ...(holder && { holder }) }, node, command, {
+    child = spawnProgram({ ...lab.context, ...(holder && { holder }) }, node, command, {
       stdio: pipes.map(({ far }) => far),
       detached: true,
       user: options.user?.toString(),

@@ -13,7 +13,7 @@ import { enterWords } from '../../../stack/host/enter.ts'
 import type { GuestProgram } from '../../../stack/host/guest/guest.ts'
 import { guestIn } from '../../../stack/host/guest/subnets.ts'
 import { asUser } from '../../../stack/host/user-account.ts'
-import { PATIENCE_MS } from '../../state/marks.ts'
+import { TIMEOUT_MS } from '../../state/marks.ts'
 import type { EnrolledProgram } from '../../state/outside-programs.ts'
 import type { LabProgramOptions } from './program-options.ts'
 import type { StartedProgram } from './started-program.ts'
@@ -42,7 +42,7 @@ export async function startOnStack(
   const warn = (code: string, text: string): void => {
     const emit = (): void => process.emitWarning(text, 'PutnextWarning', code)
     if (code !== 'gateway.node-gone') return emit()
-    void delay(PATIENCE_MS, undefined, { ref: false }).then(() => hasExited || emit())
+    void delay(TIMEOUT_MS, undefined, { ref: false }).then(() => hasExited || emit())
   }
   try {
     network = new GuestNetwork(opened, await opened.startNode({ events: new EventLog() }), warn)
@@ -87,8 +87,8 @@ export async function startOnStack(
       guest.kill('SIGTERM')
       // Its node may be paused.
       guest.kill('SIGCONT')
-      await Promise.race([guest.exited, delay(PATIENCE_MS, undefined, { ref: false })])
-      await opened.close(PATIENCE_MS)
+      await Promise.race([guest.exited, delay(TIMEOUT_MS, undefined, { ref: false })])
+      await opened.close(TIMEOUT_MS)
     },
   }
 }

@@ -11,7 +11,7 @@ import type { OutputMark, ProgramOutputs } from './program-output.ts'
 import type { LabExit, StartedProgram } from './started-program.ts'
 
 /** Time between two looks at a program, in ms. */
-const LOOK_MS = 20
+const POLL_MS = 20
 /** Most characters of output in an error's message. */
 const TAIL_LENGTH = 1_000
 
@@ -120,5 +120,5 @@ export const endText = ({ exitCode, signal }: LabExit): string =>
 
 export async function pause(signal: AbortSignal | undefined): Promise<void> {
   signal?.throwIfAborted()
-  await delay(LOOK_MS)
+  await delay(POLL_MS)
 }

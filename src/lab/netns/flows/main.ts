@@ -32,15 +32,15 @@ const stalls = new EndStalls(line => server.send(line))
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {
   const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
   if (!portsOfHosts.has(host)) portsOfHosts.set(host, new Map())
-  const place = {
+  const context = {
     datagramPorts: portsOfHosts.get(host)!,
     network,
     clock: stackClock(loop.runtime, nowUs),
     nameConnection: writeName.bind(null, host!),
   }
   return {
-    openSink: async (order, onFlow) => stalls.watch('sink', await openFlowSink(place, order, onFlow)),
-    openSource: async (order, onFlow) => stalls.watch('source', new FlowSource(place, order, onFlow)),
+    openSink: async (order, onFlow) => stalls.watch('sink', await openFlowSink(context, order, onFlow)),
+    openSource: async (order, onFlow) => stalls.watch('source', new FlowSource(context, order, onFlow)),
   }
 })
 carrier.on('close', () => process.exit())

@@ -45,8 +45,11 @@ export function podman(args: readonly string[], holder?: ProcessRecord | null): 
 }
 
 /** @throws StackError `ERR_HOST`; the caller then removes the container */
-export async function startContainer(place: LabProcessContext, { name, host = {} }: LabNode): Promise<void> {
-  const { directory, site } = place
+export async function startContainer(
+  context: LabProcessContext,
+  { name, host = {} }: LabNode,
+): Promise<void> {
+  const { directory, site } = context
   const { env, workdir, image } = host
   const container = `${site.mark.replaceAll(':', '-')}-${name}`
   const { hosts, resolv } = directory.namesOf(name)
@@ -62,7 +65,7 @@ export async function startContainer(place: LabProcessContext, { name, host = {}
       `--name=${container}`,
       `--pidfile=${pidFile}`,
     ],
-    ...[`--network=ns:${resolve(hostNamespace(place, name))}`, '--cap-add=NET_ADMIN,NET_RAW'],
+    ...[`--network=ns:${resolve(hostNamespace(context, name))}`, '--cap-add=NET_ADMIN,NET_RAW'],
     ...[`--hostname=${name}`, '--http-proxy=false', '--no-hosts', `--volume=${resolve(hosts)}:/etc/hosts:ro`],
     ...(existsSync(resolv) ? [`--volume=${resolve(resolv)}:/etc/resolv.conf:ro`] : []),
     ...(workdir === undefined ? [] : [`--volume=${workdir}:${workdir}`, `--workdir=${workdir}`]),
@@ -110,12 +113,12 @@ export function spawnInContainer(
 export async function removeContainers(
   directory: LabDirectory,
   nodes: readonly string[],
-  say?: (text: string) => void,
+  report?: (text: string) => void,
 ): Promise<void> {
   const files = nodes.map(node => directory.hostFile(node, 'container')).filter(existsSync)
   if (files.length === 0) return
   const words = ['rm', '--force', '--ignore', '--volumes', ...files.map(file => readFileSync(file, 'utf8'))]
   const failure = await podman(words, holderOf(directory))
   if (failure === null) for (const file of files) rmSync(file, { force: true })
-  else say?.(`containers may be left (${failure}); remove them with: podman ${words.join(' ')}`)
+  else report?.(`containers may be left (${failure}); remove them with: podman ${words.join(' ')}`)
 }

@@ -51,7 +51,7 @@ function withLateReplies(echo: Echo): Echo {
 
 /** @throws StackError `ERR_NOT_FOUND` without ping(8) */
 export function hostEcho(lab: RunningLab, name: string): Echo {
-  const { place } = lab
+  const { context } = lab
   const ping = findProgram(['ping'])
   if (ping === null)
     throw new StackError('ERR_NOT_FOUND', 'a kernel host needs the program ping', {
@@ -69,8 +69,8 @@ export function hostEcho(lab: RunningLab, name: string): Echo {
     const options = { env: { LC_ALL: 'C' }, signal }
     const began = performance.now()
     const child = isIP(address)
-      ? spawnInside(place, name, ping, words, options)
-      : spawnWithView(place, lab.node(name), [ping, ...words], options)
+      ? spawnInside(context, name, ping, words, options)
+      : spawnWithView(context, lab.node(name), [ping, ...words], options)
     const ended = once(child, 'exit').catch(() => {})
     const [output, errors] = await Promise.all([text(child.stdout!), text(child.stderr!), ended])
     const [, from, hops, time] = /bytes from (\S+): .*ttl=(\d+)(?: time=([\d.]+))?/.exec(output) ?? []

@@ -45,7 +45,7 @@ const WATCHED = `{ (
 ) 9>&1 8>&4 >&3 2>&3 3>&- 4>&- & } | { read code; exit \${code:-1}; }`
 
 export interface HostStart {
-  readonly place: LabProcessContext
+  readonly context: LabProcessContext
   readonly node: LabNode
   /** Longest wait for `ready`, in ms. */
   readonly timeoutMs: number
@@ -55,15 +55,15 @@ export interface HostStart {
 }
 
 /** @param output - a descriptor, which this function closes */
-function startShell({ place, node, isAgain }: HostStart, command: string, output: number): ChildProcess {
-  const { directory } = place
+function startShell({ context, node, isAgain }: HostStart, command: string, output: number): ChildProcess {
+  const { directory } = context
   const failures = openSync(directory.hostFile(node.name, 'failures'), 'a')
   try {
     const words = ['/bin/sh', '-c', IN_BACKGROUND.test(command) ? WATCHED : PLAIN, '/bin/sh', command]
     if (isAgain) words.push(ADD_AGAIN)
     const cwd = readFileSync(directory.hostFile(node.name, 'folder'), 'utf8')
     const stdio = ['ignore' as const, output, output, output, failures]
-    return spawnProgram(place, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
+    return spawnProgram(context, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
   } finally {
     closeSync(failures)
     closeSync(output)
@@ -88,11 +88,11 @@ async function failureOf(
 }
 
 async function runCommand(start: HostStart, command: string): Promise<void> {
-  const { place, node, signal } = start
-  const output = openSync(place.directory.log(node.name), 'a', 0o600)
+  const { context, node, signal } = start
+  const output = openSync(context.directory.log(node.name), 'a', 0o600)
   const end = await failureOf(startShell(start, command, output), EXEC_TIMEOUT_MS, signal)
   if (end === null) return
-  const tail = logTail(place.directory, node.name)
+  const tail = logTail(context.directory, node.name)
   const what = `${node.name}: "${command}"`
   if (end === 'timeout')
     throw new StackError('ERR_HOST', `${what} still runs after ${EXEC_TIMEOUT_MS / 1_000} s\n${tail}`, {
@@ -105,37 +105,37 @@ async function runCommand(start: HostStart, command: string): Promise<void> {
   })
 }
 
-function checkBackground({ place, node, signal }: HostStart): void {
+function checkBackground({ context, node, signal }: HostStart): void {
   signal?.throwIfAborted()
-  const problem = hostProblem(place.directory, node.name)
-  if (problem !== null) throw nodeFailure(place, node, `is not healthy: ${problem}`)
+  const problem = hostProblem(context.directory, node.name)
+  if (problem !== null) throw nodeFailure(context, node, `is not healthy: ${problem}`)
 }
 
 /** A server that has started waits for clients. One that is still busy may be about to fail. */
-async function untilSettled({ place, node, signal }: HostStart): Promise<void> {
+async function untilSettled({ context, node, signal }: HostStart): Promise<void> {
   for (let polls = 0, idle = 0; polls < SETTLE_POLLS && idle < 2 && !signal?.aborted; polls++) {
     await delay(POLL_MS)
-    idle = hostProcesses(place, node.name).every(({ pid }) => statFields(pid)?.[0] === 'S') ? idle + 1 : 0
+    idle = hostProcesses(context, node.name).every(({ pid }) => statFields(pid)?.[0] === 'S') ? idle + 1 : 0
   }
 }
 
 async function untilReady(start: HostStart, ready: string): Promise<void> {
-  const { place, node, timeoutMs, signal } = start
-  const output = place.directory.hostFile(node.name, 'ready')
+  const { context, node, timeoutMs, signal } = start
+  const output = context.directory.hostFile(node.name, 'ready')
   const deadline = performance.now() + timeoutMs
   const isPort = /^\d+$/.test(ready)
   const isReady = async (): Promise<boolean> =>
     isPort
-      ? listensOn(hostProcesses(place, node.name), Number(ready))
+      ? listensOn(hostProcesses(context, node.name), Number(ready))
       : (await failureOf(startShell(start, ready, openSync(output, 'w')), EXEC_TIMEOUT_MS, signal)) === null
   do {
-    if (await isReady()) return isPort ? expectListener(place, node.name, Number(ready)) : undefined
+    if (await isReady()) return isPort ? expectListener(context, node.name, Number(ready)) : undefined
     await delay(POLL_MS)
     checkBackground(start)
   } while (performance.now() < deadline)
-  if (!isPort) appendFileSync(place.directory.log(node.name), readFileSync(output))
+  if (!isPort) appendFileSync(context.directory.log(node.name), readFileSync(output))
   const what = isPort ? `no program has listened on TCP port ${ready}` : `"${ready}" has not succeeded`
-  throw nodeFailure(place, node, `is not ready: ${what} in ${timeoutMs / 1_000} s`)
+  throw nodeFailure(context, node, `is not ready: ${what} in ${timeoutMs / 1_000} s`)
 }
 
 export const hasCommands = ({ exec, host }: Pick<LabNode, 'exec' | 'host'>): boolean =>
@@ -143,7 +143,7 @@ export const hasCommands = ({ exec, host }: Pick<LabNode, 'exec' | 'host'>): boo
 
 /** Runs `exec` in order, then `ready`. @throws StackError `ERR_HOST` with the end of the host's log */
 export async function runPrograms(start: HostStart): Promise<void> {
-  const { directory } = start.place
+  const { directory } = start.context
   const { name, exec, host } = start.node
   const folder = directory.hostFile(name, 'folder')
   mkdirSync(directory.hostFile(name, ''), { recursive: true })

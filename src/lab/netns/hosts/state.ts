@@ -27,10 +27,10 @@ export function containerInit(directory: LabDirectory, node: string): ProcessRec
 }
 
 /** From now on, the node is unhealthy while no program listens on this TCP port. */
-export function expectListener(place: LabProcessContext, node: string, port: number): void {
+export function expectListener(context: LabProcessContext, node: string, port: number): void {
   // A command outside the lab's user namespace cannot find the namespace by its name.
-  const identity = namespaceIdentity(hostNamespace(place, node))
-  writeFileSync(place.directory.hostFile(node, 'port'), JSON.stringify([identity, port]))
+  const identity = namespaceIdentity(hostNamespace(context, node))
+  writeFileSync(context.directory.hostFile(node, 'port'), JSON.stringify([identity, port]))
 }
 
 function portProblem(directory: LabDirectory, node: string): string | null {
@@ -58,7 +58,7 @@ export function hostProblem(directory: LabDirectory, node: string): string | nul
 export const programProblem = (directory: LabDirectory, node: string): string | null =>
   hostProblem(directory, node) ?? spawnedProblem(directory, node)
 
-export function hostProcesses(place: LabProcessContext, node: string): ProcessRecord[] {
-  const identity = namespaceIdentity(hostNamespace(place, node))
+export function hostProcesses(context: LabProcessContext, node: string): ProcessRecord[] {
+  const identity = namespaceIdentity(hostNamespace(context, node))
   return processesInside(new Set(identity === null ? [] : [identity]))
 }

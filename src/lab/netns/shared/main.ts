@@ -1,7 +1,7 @@
 /** A shared process of a lab. It carries out the orders that the lab's journal has for it; see orders.ts. */
 
 import type { Features } from '../../../node/features.ts'
-import { type SharedLife, SharedNodes } from '../../../node/process/shared-nodes.ts'
+import { type SharedIncarnation, SharedNodes } from '../../../node/process/shared-nodes.ts'
 import { netnsPath } from '../../../stack/host/namespace.ts'
 import { recordEnd } from '../../../stack/host/process/process-end.ts'
 import { type JournalEntry, LabJournal, type LifecycleState } from '../../state/journal.ts'
@@ -23,7 +23,7 @@ export class SharedProcess {
   private readonly answers: LabJournal
   private readonly nodes: SharedNodes
   /** The lives that have not ended, by id. */
-  private readonly lives = new Map<string, SharedLife>()
+  private readonly lives = new Map<string, SharedIncarnation>()
   private isClosing = false
   private isLabEnding = false
 
@@ -74,16 +74,16 @@ export class SharedProcess {
 
   private obey(order: OrderEntry): void {
     const { action } = order
-    const life = this.lives.get(order.life)
+    const incarnation = this.lives.get(order.life)
     if (action === 'start') this.begin(order)
-    else if (life === undefined) this.answer(order, 'ended')
+    else if (incarnation === undefined) this.answer(order, 'ended')
     else if (action === 'pause') {
-      life.pause()
+      incarnation.pause()
       this.answer(order, 'paused')
     } else if (action === 'continue') {
-      life.resume()
+      incarnation.resume()
       this.answer(order, 'running')
-    } else life.end(action)
+    } else incarnation.end(action)
   }
 
   private begin(order: OrderEntry): void {
@@ -91,9 +91,9 @@ export class SharedProcess {
     const log = directory.log(order.node)
     const namespace = netnsPath(namespaceName(directory.lab, order.node), this.namespaces)
     const file = directory.nodeFile(order.node)
-    const life = this.nodes.start({ file, log, namespace, hosts: directory.sharedHosts })
-    this.lives.set(order.life, life)
-    void life.ended.then(end => {
+    const incarnation = this.nodes.start({ file, log, namespace, hosts: directory.sharedHosts })
+    this.lives.set(order.life, incarnation)
+    void incarnation.ended.then(end => {
       this.lives.delete(order.life)
       // The end of the whole process is recorded by its shell.
       if (this.isClosing) return

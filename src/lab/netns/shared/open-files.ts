@@ -53,8 +53,8 @@ function filesOf(topology: Topology, nodes: readonly LabNode[]): (processes: num
  * @param staying - shared processes that go on running, each with the limit that it had at its start
  * @throws StackError `ERR_HOST`
  */
-export function checkOpenFiles(place: LabProcessContext, staying: readonly ProcessRecord[] = []): void {
-  const { topology } = place
+export function checkOpenFiles(context: LabProcessContext, staying: readonly ProcessRecord[] = []): void {
+  const { topology } = context
   const processes = sharedProcessesMax(topology)
   if (processes === 0) return
   const limits = staying.filter(isAlive).map(({ pid }) => openFilesMax(pid))
@@ -62,7 +62,9 @@ export function checkOpenFiles(place: LabProcessContext, staying: readonly Proce
   const stacks = nodesHere(topology).filter(({ kind }) => kind !== 'linux')
   // To find the nodes that share takes time, and mostly the limit is far away.
   if (filesOf(topology, stacks)(processes) <= limit) return
-  const sharing = stacks.filter(node => sharesProcess(place.features, topology, node, configOf(place, node)))
+  const sharing = stacks.filter(node =>
+    sharesProcess(context.features, topology, node, configOf(context, node)),
+  )
   const { length } = sharing
   const filesFor = filesOf(topology, sharing)
   const needed = filesFor(processes)

@@ -8,7 +8,7 @@ import {
   LabJournal,
   type LifecycleCommand,
   type LifecycleState,
-  type SharedLifeRecord,
+  type SharedIncarnationRecord,
 } from '../../state/journal.ts'
 import { JournalTail } from '../../state/journal-tail.ts'
 import type { LabDirectory } from '../../state/lab-directory.ts'
@@ -27,11 +27,11 @@ const POLL_MS = 2
 /** Interval at which a waiting command looks for a stall in the node's log, in ms. */
 const STALL_POLL_MS = 500
 
-type OrderedLife = Omit<SharedLifeRecord, 'state'>
+type OrderedIncarnation = Omit<SharedIncarnationRecord, 'state'>
 
 export function sendOrder(
   journal: LabJournal,
-  { id, node, process }: OrderedLife,
+  { id, node, process }: OrderedIncarnation,
   action: LifecycleCommand,
 ): void {
   journal.write({ kind: 'order', to: process.name, node, life: id, action })
@@ -42,7 +42,7 @@ export const stuckRemedy = (lab: string, pid: number): string =>
   `"kill -KILL ${pid}" ends the shared process with all its nodes, and "putnext lab fault reset --lab ${lab}" starts them again`
 
 /** @throws StackError `ERR_BUSY` if the node's log says that its process is stuck, which then obeys no order */
-export function refuseStuck(directory: LabDirectory, { node, process }: OrderedLife): void {
+export function refuseStuck(directory: LabDirectory, { node, process }: OrderedIncarnation): void {
   const stall = loggedStall(directory, node)
   if (stall === null) return
   throw new StackError(
@@ -57,20 +57,24 @@ export function refuseStuck(directory: LabDirectory, { node, process }: OrderedL
 /** An order that has been sent. One of its two waits must follow. */
 export class PendingOrder {
   private readonly directory: LabDirectory
-  private readonly life: OrderedLife
+  private readonly life: OrderedIncarnation
   private readonly action: LifecycleCommand
   private readonly answers: JournalTail
   private readonly deadline = performance.now() + ORDER_MS
   private stallCheckAt = performance.now() + STALL_POLL_MS
 
-  constructor(directory: LabDirectory, life: OrderedLife, action: Exclude<LifecycleCommand, 'start'>) {
+  constructor(
+    directory: LabDirectory,
+    incarnation: OrderedIncarnation,
+    action: Exclude<LifecycleCommand, 'start'>,
+  ) {
     this.directory = directory
-    this.life = life
+    this.life = incarnation
     this.action = action
     this.answers = new JournalTail(directory.journal, 'end')
     const journal = new LabJournal(directory.journal)
     try {
-      sendOrder(journal, life, action)
+      sendOrder(journal, incarnation, action)
     } finally {
       journal.close()
     }

@@ -50,15 +50,15 @@ function startProcess(
 }
 
 /** Starts the processes of a new lab, so that they load their code while the namespaces are made. */
-export function startSharedEarly(place: LabProcessContext, journal: LabJournal): void {
-  const { topology } = place
-  checkOpenFiles(place)
+export function startSharedEarly(context: LabProcessContext, journal: LabJournal): void {
+  const { topology } = context
+  checkOpenFiles(context)
   let missing = sharedProcessesMax(topology)
   for (const node of nodesHere(topology)) {
     if (missing === 0) return
-    if (node.kind === 'linux' || !sharesProcess(place.features, topology, node, configOf(place, node)))
+    if (node.kind === 'linux' || !sharesProcess(context.features, topology, node, configOf(context, node)))
       continue
-    startProcess(place, journal)
+    startProcess(context, journal)
     missing--
   }
 }
@@ -79,13 +79,13 @@ export async function endUnused({ sharedProcesses, sharedLives }: JournalSummary
 }
 
 export class SharedProcesses {
-  private readonly place: LabProcessContext
+  private readonly context: LabProcessContext
   private readonly summary: JournalSummary
   /** The number of nodes in each process that runs. */
   private readonly counts: Map<SharedProcessRecord, number>
 
-  constructor(place: LabProcessContext, summary: JournalSummary) {
-    this.place = place
+  constructor(context: LabProcessContext, summary: JournalSummary) {
+    this.context = context
     this.summary = summary
     this.counts = new Map([...summary.sharedProcesses.values()].filter(isAlive).map(one => [one, 0]))
     for (const node of summary.sharedLives.keys()) {
@@ -101,14 +101,14 @@ export class SharedProcesses {
 
   /** Starts a node whose file is written. @throws StackError `ERR_HOST`, `ERR_BUSY` */
   start(journal: LabJournal, node: LabNode): StartedNode {
-    const { directory } = this.place
+    const { directory } = this.context
     const process = this.processFor(journal, node)
     refuseFrozen(process, `${directory.lab}/${node.name}`)
     const log = directory.log(node.name)
     beginLife(directory, journal, node)
     shareEnd(directory.log(process.name), log)
     sendOrder(journal, { id: newId(), node: node.name, process }, 'start')
-    journal.write({ kind: 'started', node: node.name, as: nodeStart(this.place.features, node) })
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(this.context.features, node) })
     const ended = async (): Promise<string | null> => {
       const hasDied = !isAlive(process)
       const end = await endOf(log)
@@ -119,11 +119,11 @@ export class SharedProcesses {
 
   /** A node returns to its earlier process. Any other node gets the process with the fewest nodes. */
   private processFor(journal: LabJournal, node: LabNode): SharedProcessRecord {
-    const { counts, place } = this
+    const { counts, context } = this
     const earlier = this.runningProcessOf(node.name)
     if (earlier !== undefined) return earlier
-    if (counts.size < sharedProcessesMax(place.topology) && ![...counts.values()].includes(0))
-      counts.set(startProcess(place, journal), 0)
+    if (counts.size < sharedProcessesMax(context.topology) && ![...counts.values()].includes(0))
+      counts.set(startProcess(context, journal), 0)
     // The newest wins a tie, so that the nodes of a dead process come together again in its successor.
     const [process, count] = [...counts].reduce((least, one) => (one[1] <= least[1] ? one : least))
     counts.set(process, count + 1)

@@ -8,7 +8,7 @@ import { Errno, Misuse } from './errno.ts'
 import { fromHex, toHex } from './packet-fields.ts'
 import type { ScriptSocket } from './script-socket.ts'
 import type { Command } from './session.ts'
-import { POLL_EVENTS } from './socket-look.ts'
+import { POLL_EVENTS } from './socket-state.ts'
 
 /** Maximum bytes per call, limited by what fits in one reply line. */
 export const TRANSFER_MAX = 3 * 1024 * 1024
@@ -147,12 +147,12 @@ function receiveOrStop(socket: ScriptSocket, into: Uint8Array, have: number): nu
 
 function showData(socket: ScriptSocket, bytes: Uint8Array, shown: 'hex' | 'text' | 'pattern'): CallResult {
   const value = bytes.length
-  const place = socket.readPlace
+  const position = socket.readPlace
   socket.readPlace += value
   if (shown === 'text') return { value, text: new TextDecoder().decode(bytes) }
   if (shown === 'hex') return { value, hex: toHex(bytes) }
-  const wrong = bytes.findIndex((byte, i) => byte !== patternByte(place + i))
-  return wrong < 0 ? { value, pattern: true } : { value, pattern: false, wrongAt: place + wrong }
+  const wrong = bytes.findIndex((byte, i) => byte !== patternByte(position + i))
+  return wrong < 0 ? { value, pattern: true } : { value, pattern: false, wrongAt: position + wrong }
 }
 
 /** Reports which of `events` are ready, waiting up to `ms` for one (-1: forever). */
@@ -165,20 +165,20 @@ const poll: Command = args => {
   const ms = args.integer('ms', -1, 0x7fff_ffff, 0)
   return session => {
     const socket = session.find(fd)
-    const look = (): CallResult => {
+    const poll = (): CallResult => {
       const events = socket
         .poll()
         .filter(one => one === 'POLLERR' || one === 'POLLHUP' || asked.includes(one))
       return { value: events.length === 0 ? 0 : 1, events }
     }
     const attempt: CallAttempt = () => {
-      const result = look()
+      const result = poll()
       return result.value === 0 ? null : result
     }
     return new BlockingCall(attempt, {
       mayWait: ms !== 0,
       timeoutUs: Math.max(0, ms) * 1_000,
-      onTimeout: look,
+      onTimeout: poll,
       fd,
     })
   }

@@ -101,11 +101,11 @@ function describePacket(
     at: world.sinceStart(at),
     hex: toHex(bytes),
     ...(gsoSize === 0 ? {} : { gsoSize }),
-    ...(decoded ? { fields: decodeOrSay(bytes) } : {}),
+    ...(decoded ? { fields: decodeOrExplain(bytes) } : {}),
   }
 }
 
-function decodeOrSay(bytes: Uint8Array): unknown {
+function decodeOrExplain(bytes: Uint8Array): unknown {
   try {
     return decodePacket(bytes)
   } catch (error) {

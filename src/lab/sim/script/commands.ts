@@ -1,5 +1,5 @@
 /** All script commands, by name. */
-import { LOOK_COMMANDS } from './commands-look.ts'
+import { INSPECT_COMMANDS } from './commands-inspect.ts'
 import { OPTION_COMMANDS } from './commands-options.ts'
 import { SOCKET_COMMANDS } from './commands-socket.ts'
 import { TRANSFER_COMMANDS } from './commands-transfer.ts'
@@ -8,7 +8,7 @@ import type { Command } from './session.ts'
 
 /** The commands of TCP scripts, by name. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
-  ...LOOK_COMMANDS,
+  ...INSPECT_COMMANDS,
   ...WIRE_COMMANDS,
   ...SOCKET_COMMANDS,
   ...OPTION_COMMANDS,

@@ -69,7 +69,7 @@ class RandomScript {
     for (let i = 0; i < COMMANDS_PER_RUN; i++) {
       this.step()
       this.say({ cmd: 'expect', decode: true })
-      this.look()
+      this.poll()
     }
     expect(this.session.end()).toBeNull()
     for (let line = 1; line <= this.lines; line++) equal(this.answered.get(line), 1)
@@ -83,7 +83,7 @@ class RandomScript {
   }
 
   /** Remembers the numbers of what was sent. */
-  private look(): void {
+  private poll(): void {
     for (const answer of this.answers.splice(0)) {
       for (const { fields } of (answer['packets'] ?? []) as { fields: PacketFields }[]) {
         if (fields.protocol !== 'tcp' || fields.flags.includes('R')) continue

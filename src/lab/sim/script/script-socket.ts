@@ -20,7 +20,7 @@ import {
   type PollEvent,
   type QueueRequest,
   queueBytes,
-} from './socket-look.ts'
+} from './socket-state.ts'
 
 type Phase = 'idle' | 'listening' | 'connecting' | 'connected'
 

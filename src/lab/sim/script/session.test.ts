@@ -194,21 +194,21 @@ describe('sim/script session', () => {
     const peer = { source: '198.51.100.7', destination: '192.0.2.1', sourcePort: 4, destinationPort: 80 }
     const lines: Answer[] = []
     const session = new Session(COMMANDS, line => lines.push(JSON.parse(line) as Answer))
-    const say = (command: object): Answer => {
+    const report = (command: object): Answer => {
       session.line(JSON.stringify(command))
       return lines.at(-1)!
     }
     for (const command of [{ cmd: 'socket' }, { cmd: 'bind', fd: 3, port: 80 }, { cmd: 'listen', fd: 3 }])
-      say(command)
-    expect(say({ cmd: 'getsockopt', fd: 3, name: 'TCP_INFO' })['result']).toEqual({ tcpi_state: 10 })
-    say({ cmd: 'inject', packet: { ...peer, flags: 'S', options: [{ kind: 'mss', value: 1_000 }] } })
-    const { packets } = say({ cmd: 'expect', decode: true }) as unknown as {
+      report(command)
+    expect(report({ cmd: 'getsockopt', fd: 3, name: 'TCP_INFO' })['result']).toEqual({ tcpi_state: 10 })
+    report({ cmd: 'inject', packet: { ...peer, flags: 'S', options: [{ kind: 'mss', value: 1_000 }] } })
+    const { packets } = report({ cmd: 'expect', decode: true }) as unknown as {
       packets: { fields: { seq: number } }[]
     }
-    say({ cmd: 'advance', ms: 80 })
-    say({ cmd: 'inject', packet: { ...peer, seq: 1, ack: packets[0]!.fields.seq + 1 } })
-    say({ cmd: 'accept', fd: 3 })
-    const { value } = say({ cmd: 'info', fd: 4 })
+    report({ cmd: 'advance', ms: 80 })
+    report({ cmd: 'inject', packet: { ...peer, seq: 1, ack: packets[0]!.fields.seq + 1 } })
+    report({ cmd: 'accept', fd: 3 })
+    const { value } = report({ cmd: 'info', fd: 4 })
     expect(value).toMatchObject({
       state: 'ESTABLISHED',
       cwnd: 10,
@@ -224,7 +224,7 @@ describe('sim/script session', () => {
       lost: 0,
       retransmits: 0,
     })
-    expect(say({ cmd: 'getsockopt', fd: 4, name: 'TCP_INFO' })['result']).toMatchObject({
+    expect(report({ cmd: 'getsockopt', fd: 4, name: 'TCP_INFO' })['result']).toMatchObject({
       tcpi_state: 1,
       tcpi_ca_state: 0,
       tcpi_snd_cwnd: 10,

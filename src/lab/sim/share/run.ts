@@ -46,7 +46,7 @@ const definitionOf = (choice: ControlChoice): CongestionControl | null =>
 const PORT = 9
 const ARENA_BYTES = 200 * 1024 * 1024
 const CHUNK_BYTES = 65_536
-const WAY_BACK_PACKETS = 20_000
+const RETURN_PATH_PACKETS = 20_000
 
 export class SharedRun {
   readonly connections: TcpConnection[] = []
@@ -69,7 +69,7 @@ export class SharedRun {
       wire: { capabilities: LINK_CSUM },
       impair: [
         { delay, ...link },
-        { delay, limit: WAY_BACK_PACKETS },
+        { delay, limit: RETURN_PATH_PACKETS },
       ],
     })
     this.chunk = allocb(this.stacks.arena, CHUNK_BYTES)!

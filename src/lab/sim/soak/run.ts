@@ -28,7 +28,7 @@ const LIMIT_MS = 4 * 60 * 60_000
 const FIRST_PORT = 7_000
 const ARENA_BYTES = 24 * 1024 * 1024
 /** Distance between test data offsets, so that each direction of each connection sends different data. */
-const PLACE_STRIDE = 1_000_003
+const SEED_STRIDE = 1_000_003
 
 /** Times in ms at which TCP's clocks of microseconds, of initial sequence numbers and of milliseconds wrap. */
 const WRAPS_MS = [2 ** 31 / 1_000, 2 ** 32 / 1_000, 2 ** 33 / 1_000, 2 ** 31, 2 ** 32]
@@ -75,7 +75,7 @@ class Soak {
   private begin(plan: ConnectionPlan, index: number): void {
     const { client, server } = this.stacks
     const port = FIRST_PORT + index
-    const places = [2 * index * PLACE_STRIDE, (2 * index + 1) * PLACE_STRIDE] as const
+    const places = [2 * index * SEED_STRIDE, (2 * index + 1) * SEED_STRIDE] as const
     const listener = TcpListener.open(server.runtime, { port, settings: plan.server.settings })
     this.listeners.push(listener)
     listener.onConnection = () => {

@@ -5,14 +5,14 @@ import { replayHint, type SoakResult, soak } from './run.ts'
 import { drawScenario } from './scenario.ts'
 
 /** What is wrong with a run, with the command that shows it again. */
-const told = (result: SoakResult): string[] =>
+const reported = (result: SoakResult): string[] =>
   result.problems.length === 0 ? [] : [...result.problems, replayHint(result.seed)]
 
 describe('sim/soak: two stacks over a bad link, in virtual time', () => {
   it.each(seedsOf(100))(
     'seed %i: every byte arrives in order, every connection ends, no block leaks',
     seed => {
-      expect(told(soak(seed))).toEqual([])
+      expect(reported(soak(seed))).toEqual([])
     },
   )
 

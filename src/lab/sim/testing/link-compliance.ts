@@ -8,7 +8,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { milliseconds, seconds } from '../../../stack/base/time.ts'
 import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
-import { placeOfError } from '../../../stack/checks/open-error.ts'
+import { locationOfError } from '../../../stack/checks/open-error.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
 import { strayWrite } from '../../../stack/checks/testing/compliance-cause.ts'
@@ -96,7 +96,7 @@ class LinkBench {
   }
 
   private note(Mistake: typeof ModuleMistake, error: unknown): void {
-    this.mistake ??= new Mistake(thrownMessage(error), { place: placeOfError(this.info, error) })
+    this.mistake ??= new Mistake(thrownMessage(error), { place: locationOfError(this.info, error) })
   }
 
   /** @returns the leak or the write to freed memory that explains a rule's failure, or null */

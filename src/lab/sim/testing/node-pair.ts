@@ -3,7 +3,7 @@ import { addressesOfEnd, optionsOfEnds, type TrialEnds } from '../../../node/lin
 import { type Duration, milliseconds, seconds } from '../../../stack/base/time.ts'
 import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { Lockstep } from '../../../stack/checks/lockstep.ts'
-import { placeInStack } from '../../../stack/checks/stack-frames.ts'
+import { locationInStack } from '../../../stack/checks/stack-frames.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { strayWrite, thrownText } from '../../../stack/checks/testing/compliance-cause.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
@@ -147,7 +147,7 @@ export class NodePair {
     if (name === 'ether.duplicate') return
     if (level !== 'error' && !MISTAKES.includes(name)) return
     const failure = this.time.runtimes.flatMap(({ failures }) => failures.list())[0]
-    this.blame(failure?.reason ?? thrownText(text), failure?.place ?? placeInStack(text))
+    this.blame(failure?.reason ?? thrownText(text), failure?.place ?? locationInStack(text))
   }
 
   /** Records the first mistake, which the next step throws. */
@@ -168,7 +168,8 @@ export class NodePair {
     } finally {
       for (const stream of runtime.streams)
         if (!before.has(stream))
-          stream.onUncaught = error => this.blame(thrownMessage(error), placeInStack((error as Error)?.stack))
+          stream.onUncaught = error =>
+            this.blame(thrownMessage(error), locationInStack((error as Error)?.stack))
     }
   }
 
@@ -242,9 +243,9 @@ export class NodePair {
       }
   }
 
-  private placeOfLeak(): string | null {
-    const places = this.allocations.entries().map(([mp, { stack }]) => mp.live && placeInStack(stack))
-    return places.find(Boolean) || null
+  private locationOfLeak(): string | null {
+    const locations = this.allocations.entries().map(([mp, { stack }]) => mp.live && locationInStack(stack))
+    return locations.find(Boolean) || null
   }
 
   /** Closes everything. No block and no timer may be left. */
@@ -260,7 +261,7 @@ export class NodePair {
     for (const { arena } of this.time.runtimes) {
       const { blocksInUse, viewsInUse, foreignInUse } = arena.state()
       if (blocksInUse + viewsInUse + foreignInUse === 0) arena.assertWhole()
-      else this.blame(LEAK, this.placeOfLeak())
+      else this.blame(LEAK, this.locationOfLeak())
     }
     if (this.time.nextDeadline() !== Infinity) this.blame('a timer is still armed after the close: cancel it')
     this.settle()

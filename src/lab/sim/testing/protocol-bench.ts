@@ -3,7 +3,7 @@ import type { TrialEnds } from '../../../node/links/trial-link.ts'
 import { formatAddress, isMulticast } from '../../../stack/base/address/address.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { seconds } from '../../../stack/base/time.ts'
-import { placeIn } from '../../../stack/base/user-code.ts'
+import { locationIn } from '../../../stack/base/user-code.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
 import type { Installable } from '../../../stack/inet/custom/define.ts'
 import { replacementBy } from '../../../stack/inet/custom/replacement.ts'
@@ -77,7 +77,7 @@ export class ProtocolBench {
 
   /** The line of the protocol's last such call, or else that of its definition. */
   placeOf(call: (typeof TRACED)[number]): string | null {
-    return placeIn(this.protocol.definition, this.lastCalls.get(call))
+    return locationIn(this.protocol.definition, this.lastCalls.get(call))
   }
 
   /** The protocol's routes through a next hop on both nodes, as text. */

@@ -11,7 +11,7 @@ const OUTAGE = seconds(300)
 /** Time that a protocol may take to recover, with any backoff and hold-down. */
 const RECOVERY_MINUTES = 10
 /** Time after OUTAGE in which a route must expire. RIP needs three minutes, and a router advertisement 30. */
-const ROUTE_LIFE_MINUTES = 30
+const ROUTE_LIFETIME_MINUTES = 30
 
 interface SteadyState {
   /** The families in which the nodes send regularly. */
@@ -96,7 +96,7 @@ function expectRoutesExpire(bench: ProtocolBench, { families }: SteadyState): vo
   const learnt = (): string[] => bench.routes().filter(route => !configured.includes(route))
   const { clock } = bench.pair.time
   const start = clock.now()
-  bench.pair.wait(seconds(60 * ROUTE_LIFE_MINUTES), () => learnt().length === 0)
+  bench.pair.wait(seconds(60 * ROUTE_LIFETIME_MINUTES), () => learnt().length === 0)
   // Fast timers end the wait early, and go with short lifetimes.
   const minutes = Math.floor((clock.now() - start) / seconds(60))
   if (learnt().length > 0 && minutes >= RECOVERY_MINUTES)

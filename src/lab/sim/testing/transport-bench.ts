@@ -64,10 +64,10 @@ export class BenchProgram {
     const isWhole = peer.shutsDown && socket.bytesRead === peer.goal
     assert(!socket.ended || isWhole, `${this.name} read the end of the data too early`)
     while (this.isWritable && socket.bytesWritten < this.goal && socket.closeReason === null) {
-      const piece = pattern
+      const chunk = pattern
         .subarray(socket.bytesWritten % pattern.length)
         .subarray(0, this.goal - socket.bytesWritten)
-      this.isWritable = socket.write(piece) === piece.length
+      this.isWritable = socket.write(chunk) === chunk.length
     }
     if (this.shutsDown && socket.bytesWritten === this.goal) socket.shutdown()
     return socket.bytesRead + socket.bytesWritten > before

@@ -113,7 +113,7 @@ function deadPeer(bench: TransportBench): void {
 }
 
 /** Seconds for which the transport retransmits if its packets vanish without any error. */
-function patienceOf(bench: TransportBench): number {
+function timeoutOf(bench: TransportBench): number {
   const programs = bench.connect()
   const start = bench.time.clock.now()
   bench.loses = () => true
@@ -126,7 +126,7 @@ function patienceOf(bench: TransportBench): number {
 
 function outage(bench: TransportBench, kind: OutageKind): void {
   // A timeout is the transport's own choice. Its backoff must still leave a try after the repair.
-  const length = Math.floor(patienceOf(bench) / 4)
+  const length = Math.floor(timeoutOf(bench) / 4)
   const programs = bench.connect()
   // After this time, the stacks doubt each other's MAC address.
   bench.run(60)

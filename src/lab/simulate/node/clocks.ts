@@ -171,8 +171,8 @@ const histogramPrototype = Object.getPrototypeOf(perfHooks.createHistogram())
 const deltaStarts = new WeakMap<object, number>()
 
 function patchHistograms(patches: Patches): void {
-  for (const place of [Object.getPrototypeOf(performance), perfHooks])
-    patches.swap(place, 'timerify', timerify)
+  for (const target of [Object.getPrototypeOf(performance), perfHooks])
+    patches.swap(target, 'timerify', timerify)
   patches.swap(histogramPrototype, 'recordDelta', function (incarnation) {
     if (deltaStarts.has(this)) recordSince(incarnation, this, deltaStarts.get(this)!)
     deltaStarts.set(this, uptimeMs(incarnation))

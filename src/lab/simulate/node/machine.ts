@@ -115,7 +115,7 @@ function timingOf(incarnation: ProgramIncarnation): object {
 
 function patchEventLoop(patches: Patches): void {
   const prototype = Object.getPrototypeOf(performance)
-  for (const place of [prototype, perfHooks]) swapAll(patches, place, { eventLoopUtilization: utilization })
+  for (const target of [prototype, perfHooks]) swapAll(patches, target, { eventLoopUtilization: utilization })
   swapAll(patches, perfHooks, { monitorEventLoopDelay: delayMonitor })
   const { nodeTiming } = performance
   patches.define(prototype, 'nodeTiming', {

@@ -126,7 +126,7 @@ export function patchRandom(patches: Patches): void {
   patches.swap(Object.getPrototypeOf(crypto.subtle), 'generateKey', webKey)
   patches.swap(Math, 'random', incarnation => fraction(incarnation.random))
   const web = Object.getPrototypeOf(crypto.webcrypto)
-  for (const place of [crypto, web]) patches.swap(place, 'randomUUID', incarnation => uuid(incarnation, 4))
+  for (const target of [crypto, web]) patches.swap(target, 'randomUUID', incarnation => uuid(incarnation, 4))
   patches.swap(crypto, 'randomUUIDv7', incarnation => uuid(incarnation, 7))
   patches.swap(web, 'getRandomValues', function (incarnation, args, original) {
     return fill(incarnation.random, original.apply(this, args))

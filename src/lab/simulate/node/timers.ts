@@ -86,8 +86,8 @@ export function patchTimers(patches: Patches): void {
     const incarnation = currentIncarnation()
     return incarnation && new VirtualTimer(incarnation, timer)
   })
-  for (const place of [globalThis, timers])
-    patches.swap(place, 'clearImmediate', (_, [immediate], original) => {
+  for (const target of [globalThis, timers])
+    patches.swap(target, 'clearImmediate', (_, [immediate], original) => {
       cleared.add(Object(immediate))
       original(immediate)
     })

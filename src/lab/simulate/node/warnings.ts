@@ -37,7 +37,7 @@ export function patchWarnings(patches: Patches): void {
   warnOfCalls(crypto, ['generatePrime', 'generatePrimeSync'], REAL_CHANCE)
   for (const name of ['ECDH', 'DiffieHellman', 'DiffieHellmanGroup'])
     warnOfCalls(Reflect.get(crypto, name).prototype, ['generateKeys'], REAL_CHANCE)
-  for (const place of [fs, fs.promises]) warnOfCalls(place, ['statfs', 'statfsSync'], REAL_MEASURE)
+  for (const target of [fs, fs.promises]) warnOfCalls(target, ['statfs', 'statfsSync'], REAL_MEASURE)
   warnOfCalls(v8, ['getHeapCodeStatistics', 'getCppHeapStatistics'], REAL_MEASURE)
   patches.swap(PerformanceObserver.prototype, 'observe', function (incarnation, [options], original) {
     original.call(this, options)

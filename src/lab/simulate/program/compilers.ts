@@ -63,9 +63,9 @@ function withTsc({ file, isModule, options }: CompilerJob): TransformedCode {
     const tsc = join(dirname(createRequire(file).resolve('typescript/package.json')), 'bin', 'tsc')
     const env = { ...process.env, NODE_V8_COVERAGE: '' }
     const run = spawnSync(process.execPath, [tsc, '-p', folder], { env, timeout: TSC_MS_MAX })
-    const said = `${run.error ?? ''}${run.stdout}${run.stderr}`
+    const output = `${run.error ?? ''}${run.stdout}${run.stderr}`
     // The numbers from 1000 to 1999 are errors of syntax.
-    if (run.error || /error TS1\d{3}:/.test(said)) throw new SyntaxError(said)
+    if (run.error || /error TS1\d{3}:/.test(output)) throw new SyntaxError(output)
     emitted.delete(file)
     for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
       const output = join(folder, name)
@@ -74,7 +74,7 @@ function withTsc({ file, isModule, options }: CompilerJob): TransformedCode {
       const source = join(dirname(output), JSON.parse(map).sources[0])
       emitted.set(source, { code: readFileSync(output, 'utf8'), map, changedMs: statSync(source).ctimeMs })
     }
-    if (!emitted.has(file)) throw new Error(`tsc emitted nothing. ${said}`)
+    if (!emitted.has(file)) throw new Error(`tsc emitted nothing. ${output}`)
     return emitted.get(file)!
   } finally {
     rmSync(folder, { recursive: true, force: true })

@@ -23,16 +23,16 @@ const known = new Map<string, HostScript>()
 function moverOf(script: HostScript): (range: CountedRange) => CountedRange[] {
   const starts = lineStartsOf(script.source)
   const inSource = (offset: number, more = 0): number | undefined => {
-    const place = script.placeOf(offset)
-    if (place?.file !== script.file) return undefined
-    const lineEnd = (starts[place.line + 1] ?? script.source.length + 1) - 1
-    return Math.min(starts[place.line]! + place.column + place.past + more, lineEnd)
+    const position = script.locationOf(offset)
+    if (position?.file !== script.file) return undefined
+    const lineEnd = (starts[position.line + 1] ?? script.source.length + 1) - 1
+    return Math.min(starts[position.line]! + position.column + position.past + more, lineEnd)
   }
   return ({ count, ...range }) => {
     let startOffset: number | undefined = script.textOffset(range.startOffset)
     let endOffset: number | undefined = script.textOffset(range.endOffset)
     if (script.isTransformed) {
-      const isMapped = script.placeOf(endOffset)?.past === 0
+      const isMapped = script.locationOf(endOffset)?.past === 0
       const last = script.text.slice(0, endOffset).trimEnd().length - 1
       startOffset = inSource(startOffset)
       endOffset = isMapped ? inSource(endOffset) : inSource(last, 1)

@@ -91,7 +91,7 @@ export class HostScript {
    * @param offset - in `text`
    * @returns undefined for code that a compiler added. `past` is the distance from the place that the map names.
    */
-  placeOf(offset: number): (SourcePosition & { readonly past: number }) | undefined {
+  locationOf(offset: number): (SourcePosition & { readonly past: number }) | undefined {
     this.known.lineStarts ??= lineStartsOf(this.text)
     const line = this.known.lineStarts.findLastIndex(start => start <= offset)
     const column = offset - this.known.lineStarts[line]!

@@ -9,9 +9,9 @@ function corrected(site: Untyped): unknown {
   const script = scriptsByName.get(name)?.find(({ hash }) => hash === site.getScriptHash())
   if (!script) return site
   const describe = (): string => {
-    const place = script.placeOf(script.textOffset(site.getPosition()))
+    const position = script.locationOf(script.textOffset(site.getPosition()))
     const before = `${name}:${site.getLineNumber()}:${site.getColumnNumber()}`
-    const after = place ? `${place.file}:${place.line + 1}:${place.column + 1}` : script.file
+    const after = position ? `${position.file}:${position.line + 1}:${position.column + 1}` : script.file
     return `${site}`.replace(before, () => after)
   }
   // Without a file's name, the runner cannot apply the map of its own copy of that file.

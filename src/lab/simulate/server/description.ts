@@ -81,7 +81,7 @@ export interface ServerDescription {
   /** File name of the Unix socket. */
   readonly socket: string
   /** Returns the server's command-line arguments. */
-  args(place: ServerPlace): readonly string[]
+  args(workspace: ServerPlace): readonly string[]
   /** Line that the server prints when it accepts connections. It must come unbuffered, within five virtual minutes. */
   readonly ready: RegExp
   /** Returns the URL with which clients connect to the simulated host of that name. */
@@ -93,7 +93,7 @@ export interface ServerDescription {
   /** Matches a request with which a client makes the server stop doing so. A later power-off fails the test. */
   readonly stopsSyncing?: RegExp
   /** Returns true if a setting in the initial data makes the server stop doing so. A power-off then fails the test. */
-  stopsSyncingIn?(place: ServerPlace): boolean
+  stopsSyncingIn?(workspace: ServerPlace): boolean
   /** True if the server refuses to run as root. A test that runs as root then starts it as another user. */
   readonly refusesRoot?: boolean
   /** Keep-alive of the simulated connections, in seconds and probes. A value of 0 stands for the host's default. */
@@ -110,9 +110,9 @@ export interface ServerDescription {
   /** Virtual duration of each start of a server that `overlaps`, in ms. Default: only a restart under `workTime`, or after `stop`, takes time. */
   readonly startMs?: number | undefined
   /** Returns the commands that create the initial data. They run once per test process. */
-  create?(place: ServerPlace): readonly ServerCommand[]
+  create?(workspace: ServerPlace): readonly ServerCommand[]
   /** Returns client commands that add to the initial data. They run once per test process, while the server runs. */
-  fill?(place: ServerPlace): readonly ServerCommand[]
+  fill?(workspace: ServerPlace): readonly ServerCommand[]
   /** Folder with the initial data. It replaces `create` and `fill`. */
   readonly data?: string
   /**

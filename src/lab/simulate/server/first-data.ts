@@ -7,7 +7,7 @@ import { ServerChild } from './child.ts'
 import type { InstalledServer, LoadCommand, ServerPlace } from './description.ts'
 import { Loading } from './loading.ts'
 import { ServerProcess } from './server-process.ts'
-import { hashOf, makePlace, privateFolder, removeFolder } from './workspace.ts'
+import { hashOf, makeWorkspace, privateFolder, removeFolder } from './workspace.ts'
 
 const TEMPLATES_MAX = 100
 const START_TIME = { wallUs: START_WALL_MS * 1_000, monotonicUs: 1e6 }
@@ -59,22 +59,22 @@ export const copyData = (server: InstalledServer, from: string, { data }: Server
 
 async function makeTemplate(
   server: InstalledServer,
-  make: (place: ServerPlace) => Promise<void>,
+  make: (workspace: ServerPlace) => Promise<void>,
 ): Promise<string> {
-  const place = makePlace(privateFolder(`data.${++folderCount}`), server)
+  const workspace = makeWorkspace(privateFolder(`data.${++folderCount}`), server)
   try {
-    await make(place)
+    await make(workspace)
   } catch (error) {
-    removeFolder(dirname(place.data))
+    removeFolder(dirname(workspace.data))
     throw error
   }
-  return place.data
+  return workspace.data
 }
 
 /** Makes a folder with data that lasts as long as this process. */
 export async function newTemplate(
   server: InstalledServer,
-  make: (place: ServerPlace) => Promise<void>,
+  make: (workspace: ServerPlace) => Promise<void>,
 ): Promise<string> {
   if (++preparedCount > TEMPLATES_MAX)
     refuse(`a process prepares at most ${TEMPLATES_MAX} sets of data: let a host add the data of each seed`)
@@ -91,7 +91,7 @@ async function cachedTemplate(
   server: InstalledServer,
   recipe: unknown[],
   version: string | undefined,
-  make: (place: ServerPlace) => Promise<void>,
+  make: (workspace: ServerPlace) => Promise<void>,
 ): Promise<string> {
   const key = hashOf(JSON.stringify([server.program, server.owner, server.description.env, recipe]))
   if (templates.has(key) && (version === undefined || templates.get(key)!.version !== version))
@@ -123,9 +123,9 @@ export async function firstData(server: InstalledServer, driver: Driver, limitMs
   if (description.data !== undefined) return resolve(directory, description.data)
   const anywhere: ServerPlace = { data: '/data', socket: join('/', description.socket), directory }
   const fill: readonly LoadCommand[] = description.fill?.(anywhere) ?? []
-  const created = await cachedTemplate(server, [description.create?.(anywhere)], '', async place => {
-    for (const command of description.create?.(place) ?? [])
-      await runCommand(server, place.data, asTool(server, command))
+  const created = await cachedTemplate(server, [description.create?.(anywhere)], '', async workspace => {
+    for (const command of description.create?.(workspace) ?? [])
+      await runCommand(server, workspace.data, asTool(server, command))
   })
   if (fill.length === 0) return created
   const versions = fill.map(({ sources }) => (sources ? sources.version : ''))
@@ -136,8 +136,8 @@ export async function firstData(server: InstalledServer, driver: Driver, limitMs
     input,
     bytes && hashOf(bytes),
   ])
-  return cachedTemplate(server, [created, commands, description.args(anywhere)], version, async place => {
-    await copyData(server, created, place)
-    await driver.selfLimited(fillData(server, place, limitMs))
+  return cachedTemplate(server, [created, commands, description.args(anywhere)], version, async workspace => {
+    await copyData(server, created, workspace)
+    await driver.selfLimited(fillData(server, workspace, limitMs))
   })
 }

@@ -172,7 +172,7 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
       // The statistics of initdb depend on its speed, and autovacuum would act on them.
       { program: '/bin/sh', args: ['-c', 'rm -f pg_stat/*'] },
     ],
-    fill: place => loadCommands({ user, database, files, sql, checkText: warnOfTcpSettings }, place),
+    fill: workspace => loadCommands({ user, database, files, sql, checkText: warnOfTcpSettings }, workspace),
     checkInput: bytes =>
       warnOfTcpSettings(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')),
     stopSignal: 'SIGINT',

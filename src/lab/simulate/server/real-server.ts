@@ -9,7 +9,7 @@ import { findServer, type InstalledServer, type ServerDescription } from './desc
 import { copyData, firstData, newTemplate } from './first-data.ts'
 import { LockStep, type LockStepParts } from './lock-step.ts'
 import { forgetSnapshot, stopWithSnapshot } from './snapshot.ts'
-import { makePlace, privateFolder, removeFolder, reportToWatchdog } from './workspace.ts'
+import { makeWorkspace, privateFolder, removeFolder, reportToWatchdog } from './workspace.ts'
 
 export class RealServer {
   private readonly run: SeedRun
@@ -51,7 +51,7 @@ export class RealServer {
     if (!run.isRunning(name)) refuse(`prepareServer: ${name} is down: restart() it before you return it`)
     const data = await run.driver.exclusive(async () => {
       await stopWithSnapshot(this.parts!, () => this.latest!.stop())
-      return newTemplate(server, place => copyData(server, this.folder, place))
+      return newTemplate(server, workspace => copyData(server, this.folder, workspace))
     })
     return { ...server.description, data }
   }
@@ -63,7 +63,7 @@ export class RealServer {
     // The path is the same in each run, since a server may print or send it.
     const folder = privateFolder(this.name)
     reportToWatchdog('folder', run.folder)
-    const place = makePlace(folder, server)
+    const place = makeWorkspace(folder, server)
     run.closings.push(async () => {
       await ServerChild.killAll()
       removeFolder(folder)

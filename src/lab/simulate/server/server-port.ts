@@ -16,15 +16,15 @@ function isListed({ data, socket }: ServerPlace): boolean {
 
 export class ServerPort {
   private readonly description: ServerDescription
-  private readonly place: ServerPlace
+  private readonly workspace: ServerPlace
   private readonly accept: (socket: net.Socket) => void
   private listener: net.Server | undefined
   private hasListened = false
   private shouldBeOpen = false
 
-  constructor(description: ServerDescription, place: ServerPlace, accept: (socket: net.Socket) => void) {
+  constructor(description: ServerDescription, workspace: ServerPlace, accept: (socket: net.Socket) => void) {
     this.description = description
-    this.place = place
+    this.workspace = workspace
     this.accept = accept
   }
 
@@ -33,9 +33,10 @@ export class ServerPort {
    * @param isSteady - true from the ready line until a stop. The kernel's table is too slow to read for each request.
    */
   inspect(isSteady: boolean): void {
-    const { place } = this
+    const { workspace } = this
     // The table can skip a line when other sockets close while it is read.
-    const isListening = existsSync(place.socket) && (isSteady || isListed(place) || isListed(place))
+    const isListening =
+      existsSync(workspace.socket) && (isSteady || isListed(workspace) || isListed(workspace))
     this.hasListened ||= isListening
     // The first client of a server that is ready without its socket gets the diagnosis.
     this.shouldBeOpen = isListening || (isSteady && !this.hasListened)
@@ -55,7 +56,7 @@ export class ServerPort {
   private readonly onConnection = (socket: net.Socket): void => {
     const { keepAlive } = this.description
     if (!this.hasListened)
-      throw new Error(`the server's socket ${this.place.socket} cannot be opened (ENOENT)`)
+      throw new Error(`the server's socket ${this.workspace.socket} cannot be opened (ENOENT)`)
     // Early releases of Node 26 do not pass the interval and the count to the handle.
     if (keepAlive)
       (socket as Untyped)._handle.setKeepAlive(true, keepAlive.idle, keepAlive.interval, keepAlive.count)

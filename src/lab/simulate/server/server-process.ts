@@ -9,7 +9,7 @@ import type { ServerPace } from './server-table.ts'
 import { removeFolder } from './workspace.ts'
 
 /** Longest start or clean stop, in µs of the server's own time. */
-const PATIENCE_US = 300e6
+const TIMEOUT_US = 300e6
 const LAST_LINES = 20
 
 export interface ServerTime {
@@ -96,13 +96,13 @@ export class ServerProcess {
       this.isReady ||= line.search(this.start.server.description.ready) >= 0
     }
     if (this.isSignalled || this.status !== undefined) return
-    if (!this.isReady && this.nextDeadlineUs > this.start.time.monotonicUs + PATIENCE_US)
+    if (!this.isReady && this.nextDeadlineUs > this.start.time.monotonicUs + TIMEOUT_US)
       throw this.failure(`waits, and has printed no line that matches ${this.start.server.description.ready}`)
   }
 
   /** Moves the clock from timer to timer until `isDone`. It is for a server that no simulation sees any more, or yet. */
   async hurry(isDone: () => boolean): Promise<void> {
-    const latestUs = this.time.monotonicUs + PATIENCE_US
+    const latestUs = this.time.monotonicUs + TIMEOUT_US
     for (await this.turn(); !isDone(); await this.turn()) {
       const { wallUs, monotonicUs } = this.time
       const atUs = this.nextDeadlineUs

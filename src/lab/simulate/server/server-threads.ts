@@ -76,12 +76,12 @@ export class ServerThreads {
    * and none may have run since the look before.
    */
   areAsleep(): boolean {
-    if (this.awake) this.look(this.awake)
+    if (this.awake) this.poll(this.awake)
     if (this.awake) return false
     for (let hasChanged = true; hasChanged;) {
       hasChanged = false
       for (const tid of this.all.keys()) {
-        if (this.look(tid)) hasChanged = true
+        if (this.poll(tid)) hasChanged = true
         if (this.awake) return false
       }
     }
@@ -138,7 +138,7 @@ export class ServerThreads {
   }
 
   /** @returns whether the thread has run since the last look */
-  private look(tid: number): boolean {
+  private poll(tid: number): boolean {
     const thread = this.all.get(tid)!
     // This read comes first, so that the counts show each run that has ended before it.
     const call = thread.isZombie ? '' : this.callOf(thread)

@@ -74,7 +74,10 @@ export function privateFolder(name: string): string {
 }
 
 /** Makes a folder that only the server's user can enter, with an empty folder for data. */
-export function makePlace(folder: string, { description, owner, directory }: InstalledServer): ServerPlace {
+export function makeWorkspace(
+  folder: string,
+  { description, owner, directory }: InstalledServer,
+): ServerPlace {
   const data = join(folder, 'data')
   for (const each of [folder, data]) {
     mkdirSync(each, { mode: 0o700 })

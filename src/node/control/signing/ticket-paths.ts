@@ -34,6 +34,6 @@ export function ticketPaths(env: UserEnvironment): TicketPaths | null {
 
 /** @returns null if the user is not logged in */
 export function existingTicketPaths(env: UserEnvironment): TicketPaths | null {
-  const place = ticketPaths(env)
-  return place !== null && existsSync(place.ticket) ? place : null
+  const paths = ticketPaths(env)
+  return paths !== null && existsSync(paths.ticket) ? paths : null
 }

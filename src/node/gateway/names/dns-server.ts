@@ -45,9 +45,9 @@ type Resolve = (query: GuestQuery) => Promise<GuestAnswer>
 
 /** @returns a function that closes the ports */
 export function serveDns(runtime: Runtime, address: string, resolve: Resolve): () => void {
-  const place = { address, port: DNS_PORT }
-  const streams = new DnsStreams(runtime, place, bytes => answerQuery(bytes, false, resolve))
-  const endpoint = UdpEndpoint.open(runtime, { bind: place }, 'dns')
+  const listenAt = { address, port: DNS_PORT }
+  const streams = new DnsStreams(runtime, listenAt, bytes => answerQuery(bytes, false, resolve))
+  const endpoint = UdpEndpoint.open(runtime, { bind: listenAt }, 'dns')
   endpoint.onMessage = mp => {
     const client = { address: remoteOf(mp), port: mp.dblk.arena.words[(mp.rptr >> 2) + REMOTE_PORT]! }
     const bytes = new Uint8Array(mp.cont === null ? 0 : Math.min(messageBytes(mp.cont), QUERY_BYTES_MAX))

@@ -47,11 +47,11 @@ export class UpstreamDns {
       this.current = { conf, forwarder: new Forwarder(this.host, [], ASKED_MAX) }
     return this.current.forwarder.ask(bytes, limit, given => {
       const first = options.includes('rotate') ? this.turns++ % servers.length : 0
-      const places = [...servers.slice(first), ...servers.slice(0, first)].map(server => ({
+      const endpoints = [...servers.slice(first), ...servers.slice(0, first)].map(server => ({
         address: withLinkName(server),
         port: DNS_PORT,
       }))
-      return askServers(this.host, () => places, {
+      return askServers(this.host, () => endpoints, {
         ...given,
         isTcp: isTcp || options.includes('use-vc'),
         isPlain: !hasEdns,
@@ -70,11 +70,11 @@ export class UpstreamDns {
   ): Promise<{ name: string; addresses: string[]; aliases: string[] } | null> {
     const { options } = hostResolvConf()
     const both = family === 4 ? [TYPE.A, TYPE.AAAA] : [TYPE.AAAA, TYPE.A]
-    const manner = { limit: MESSAGE_BYTES_MAX, isTcp: false, hasEdns: options.includes('edns0') }
+    const askOptions = { limit: MESSAGE_BYTES_MAX, isTcp: false, hasEdns: options.includes('edns0') }
     for (const name of names) {
       let isSilent = true
       for (const type of options.includes('no-aaaa') ? [TYPE.A] : both) {
-        const answer = await this.ask({ bytes: queryFor(name, type), ...manner })
+        const answer = await this.ask({ bytes: queryFor(name, type), ...askOptions })
         isSilent &&= answer === null
         if (answer === null) continue
         const aliases: string[] = []

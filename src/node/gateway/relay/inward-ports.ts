@@ -76,8 +76,8 @@ export class InwardPorts implements GatewayPart {
   /** @returns the ports, with the real one in place of 0 @throws StackError `ERR_BAD_ARGUMENT`, `ERR_ADDR_IN_USE`, … */
   publish(texts: readonly string[]): PublishedPort[] {
     const published = texts.map(parsePublished).map(at => {
-      const doing = `publish ${at.protocol.toUpperCase()} port ${at.port} of ${at.address}`
-      return { ...at, port: orThrow(this.listen(at, at.address), doing, ADVICE) }
+      const action = `publish ${at.protocol.toUpperCase()} port ${at.port} of ${at.address}`
+      return { ...at, port: orThrow(this.listen(at, at.address), action, ADVICE) }
     })
     // Clients also try ::1 for localhost. The host may lack IPv6, or use that port otherwise.
     for (const at of published) if (at.address === '127.0.0.1') this.listen(at, '::1')

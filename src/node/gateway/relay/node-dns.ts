@@ -29,9 +29,9 @@ export class NodeDns {
 
   /** @returns null if no server answers */
   ask(query: Uint8Array, limit: number, servers: readonly string[]): Promise<Uint8Array | null> {
-    const places = servers.map(address => ({ address, port: DNS_PORT }))
+    const endpoints = servers.map(address => ({ address, port: DNS_PORT }))
     return this.forwarder.ask(query, limit, question =>
-      askServers(this.host, () => places, { ...question, ...FORWARDING }),
+      askServers(this.host, () => endpoints, { ...question, ...FORWARDING }),
     )
   }
 }

@@ -14,7 +14,7 @@ const COUNTERS = declareCounters({
 })
 
 /** Time between two looks at the guest's sockets, in ms. Linux reports no new listener by itself. */
-const LOOK_MS = 100
+const POLL_MS = 100
 
 interface ServedPort {
   close(): void
@@ -42,12 +42,12 @@ export class ServedPorts implements GatewayPart {
     this.outside = outside
     this.pid = pid
     this.guestAddresses = guestAddresses
-    this.timer = setInterval(() => this.look(), LOOK_MS).unref()
+    this.timer = setInterval(() => this.poll(), POLL_MS).unref()
   }
 
   /** Resolves once the node listens on all ports on which the guest listens now. */
   async settle(): Promise<void> {
-    this.look()
+    this.poll()
     await Promise.all([...this.ports.values()].map(({ opened }) => opened))
   }
 
@@ -77,7 +77,7 @@ export class ServedPorts implements GatewayPart {
     return this.ports.get(port) === served
   }
 
-  private look(): void {
+  private poll(): void {
     if (this.timer === null || this.outside.isGone) return
     /** For each port, whether the guest listens on it with IPv6. */
     const wanted = new Map<number, boolean>()

@@ -76,27 +76,27 @@ export class TcpUpload {
     while (inner.bytesRead < this.parked.until && counters['parked-bytes'] < PARKED_BYTES_MAX) {
       const mp = this.take()
       if (mp === null) return
-      const piece = new Uint8Array(messageBytes(mp))
-      readMessage(mp, 0, piece, 0, piece.length, 'edge')
+      const chunk = new Uint8Array(messageBytes(mp))
+      readMessage(mp, 0, chunk, 0, chunk.length, 'edge')
       freemsg(mp)
-      this.parked.pieces.push(piece)
-      counters['parked-bytes'] += piece.length
+      this.parked.pieces.push(chunk)
+      counters['parked-bytes'] += chunk.length
     }
   }
 
   private writeParked(fd: number): number {
     const { pieces, receiveBytes } = this.parked!
     const { sockets, counters } = this.host
-    for (let piece = pieces[0]; piece !== undefined; piece = pieces[0]) {
-      const mp = esballoc(this.inner.stream.runtime.arena, piece, keep)
+    for (let chunk = pieces[0]; chunk !== undefined; chunk = pieces[0]) {
+      const mp = esballoc(this.inner.stream.runtime.arena, chunk, keep)
       if (mp === null) return -ERRNO.ENOBUFS
       const written = sockets.write(fd, mp)
       freeb(mp)
       if (written < 0) return written
       counters['parked-bytes'] -= written
       counters['bytes-out'] += written
-      if (written === piece.length) pieces.shift()
-      else pieces[0] = piece.subarray(written)
+      if (written === chunk.length) pieces.shift()
+      else pieces[0] = chunk.subarray(written)
     }
     this.parked = null
     // The first call restores the size, and the second lets it grow again.
@@ -108,6 +108,6 @@ export class TcpUpload {
   discard(): void {
     for (let mp = this.take(); mp !== null; mp = this.take()) freemsg(mp)
     if (this.parked === null) return
-    for (const piece of this.parked.pieces.splice(0)) this.host.counters['parked-bytes'] -= piece.length
+    for (const chunk of this.parked.pieces.splice(0)) this.host.counters['parked-bytes'] -= chunk.length
   }
 }

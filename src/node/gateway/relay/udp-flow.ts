@@ -56,7 +56,7 @@ export class RelayedFlow {
   fd = -1
   idleSeconds = 0
   /** Idle time after which the flow ends, in s. RFC 4787 §4.3 asks for two minutes. */
-  lifeSeconds = 120
+  lifetimeSeconds = 120
   /** Hop limit and traffic class of the guest's latest datagram. */
   hopLimit = 1
   trafficClass = 0

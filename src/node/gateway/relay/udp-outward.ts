@@ -22,7 +22,7 @@ import { errorAbout, familyAt, isRoutable, withUdp } from './udp-packets.ts'
 const WAITING_MAX = 64
 const WAITING_BYTES_MAX = 8 << 20
 /** Idle time that ends a flow of single questions, or one that did not pass, in s. */
-const SHORT_LIFE_SECONDS = 30
+const SHORT_LIFETIME_SECONDS = 30
 /** Errors for a failed `connect` or `send`. With any other errno the datagram is lost, as in a full queue. */
 const ERRORS = new Map([
   [ERRNO.ENETUNREACH, path.ERROR_NET_UNREACHABLE],
@@ -67,7 +67,8 @@ export class OutwardFlow extends RelayedFlow {
   settle(verdict: FlowVerdict): void {
     if (this.verdict !== null) return
     this.verdict = verdict
-    if (verdict.action !== 'pass' || [0, 53].includes(this.flow.port)) this.lifeSeconds = SHORT_LIFE_SECONDS
+    if (verdict.action !== 'pass' || [0, 53].includes(this.flow.port))
+      this.lifetimeSeconds = SHORT_LIFETIME_SECONDS
     if (verdict.action === 'pass') {
       this.ends.set(parseAddress(verdict.address)!.words)
       this.isRedirected = verdict.address !== this.flow.address

@@ -56,7 +56,7 @@ class RelayedFlows extends TupleTable {
     const before = this.size
     for (const [at, flow] of this.flows) {
       flow.idleSeconds += seconds
-      if (flow.idleSeconds <= flow.lifeSeconds) continue
+      if (flow.idleSeconds <= flow.lifetimeSeconds) continue
       this.release(at)
       this.flows.delete(at)
       flow.close()

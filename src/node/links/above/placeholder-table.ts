@@ -12,7 +12,7 @@ const FIRST_ROW = TAKEN + (2 * 65_536) / 32
 const [PLACE, KEY, FD, USERS, ROW_WORDS] = [0, 1, 2, 3, 4]
 
 /** One number for a protocol and a port. */
-export const portPlace = (isUdp: boolean, port: number): number => (isUdp ? 65_536 : 0) + port
+export const portSlot = (isUdp: boolean, port: number): number => (isUdp ? 65_536 : 0) + port
 
 export class PlaceholderTable {
   private readonly words: Int32Array
@@ -21,19 +21,19 @@ export class PlaceholderTable {
     this.words = new Int32Array(memory)
   }
 
-  markTaken(place: number): void {
-    Atomics.or(this.words, TAKEN + (place >> 5), 1 << (place & 31))
+  markTaken(slot: number): void {
+    Atomics.or(this.words, TAKEN + (slot >> 5), 1 << (slot & 31))
   }
 
-  wasTaken(place: number): boolean {
-    return (this.words[TAKEN + (place >> 5)]! & (1 << (place & 31))) !== 0
+  wasTaken(slot: number): boolean {
+    return (this.words[TAKEN + (slot >> 5)]! & (1 << (slot & 31))) !== 0
   }
 
   /** Adds a user to a row of this place whose key fits. @returns the row, or -1 */
-  share(place: number, fits: (key: number) => boolean): number {
+  share(slot: number, fits: (key: number) => boolean): number {
     const { words } = this
     for (let row = FIRST_ROW; row < words[END]!; row += ROW_WORDS) {
-      if (words[row + PLACE] !== place || words[row + USERS] === 0 || !fits(words[row + KEY]!)) continue
+      if (words[row + PLACE] !== slot || words[row + USERS] === 0 || !fits(words[row + KEY]!)) continue
       words[row + USERS]!++
       return row
     }
@@ -41,18 +41,18 @@ export class PlaceholderTable {
   }
 
   /** @returns the row, or -1 if the table is full */
-  add(place: number, key: number, fd: number): number {
+  add(slot: number, key: number, fd: number): number {
     const { words } = this
     for (let row = FIRST_ROW; row + ROW_WORDS <= words.length; row += ROW_WORDS) {
       if (words[row + USERS] !== 0) continue
-      words.set([place, key, fd, 1], row)
+      words.set([slot, key, fd, 1], row)
       words[END] = Math.max(words[END]!, row + ROW_WORDS)
       return row
     }
     return -1
   }
 
-  placeOf(row: number): number {
+  slotOf(row: number): number {
     return this.words[row + PLACE]!
   }
 

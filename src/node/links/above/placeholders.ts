@@ -16,7 +16,7 @@ import type { Shim } from '../../../stack/host/shim.ts'
 import { SOCK_DGRAM, SOCK_STREAM, type SocketCalls } from '../../../stack/host/socket-calls.ts'
 import type { PortRange } from '../../../stack/transport/ephemeral-ports.ts'
 import type { KernelPorts, PortBinding } from '../../../stack/transport/kernel-ports.ts'
-import { PlaceholderTable, portPlace } from './placeholder-table.ts'
+import { PlaceholderTable, portSlot } from './placeholder-table.ts'
 
 const [SOL_IP, IP_FREEBIND, SOL_IPV6, IPV6_V6ONLY] = [0, 15, 41, 26]
 const [SOL_SOCKET, SO_REUSEADDR, SO_RCVBUF, SO_BINDTODEVICE] = [1, 2, 8, 25]
@@ -80,10 +80,10 @@ export class Placeholders implements KernelPorts {
   }
 
   take(holder: object, binding: PortBinding): boolean {
-    const place = portPlace(binding.protocol === 'udp', binding.port)
+    const slot = portSlot(binding.protocol === 'udp', binding.port)
     this.release(holder)
-    const row = this.concernsKernel(binding) ? this.table.locked(() => this.keep(place, binding)) : -1
-    this.table.markTaken(place)
+    const row = this.concernsKernel(binding) ? this.table.locked(() => this.keep(slot, binding)) : -1
+    this.table.markTaken(slot)
     if (row === null) return false
     if (row >= 0) this.rows.set(holder, row)
     return true
@@ -100,12 +100,12 @@ export class Placeholders implements KernelPorts {
   }
 
   handOver(port: number): void {
-    const places = [portPlace(false, port), portPlace(true, port)]
-    for (const [holder, row] of this.rows) if (places.includes(this.table.placeOf(row))) this.release(holder)
+    const slots = [portSlot(false, port), portSlot(true, port)]
+    for (const [holder, row] of this.rows) if (slots.includes(this.table.slotOf(row))) this.release(holder)
   }
 
   wasTaken(isUdp: boolean, port: number): boolean {
-    return this.table.wasTaken(portPlace(isUdp, port))
+    return this.table.wasTaken(portSlot(isUdp, port))
   }
 
   close(): void {
@@ -120,20 +120,20 @@ export class Placeholders implements KernelPorts {
   }
 
   /** @returns the row; -1 if the port is free but not kept; null if a program has it */
-  private keep(place: number, binding: PortBinding): number | null {
+  private keep(slot: number, binding: PortBinding): number | null {
     const { table } = this
     const key = keyOf(binding)
-    const same = table.share(place, other => other === key)
+    const same = table.share(slot, other => other === key)
     if (same >= 0) return same
     const fd = this.bind(binding)
     if (fd === -ERRNO.EADDRINUSE) {
       // The stack lets some of its own sockets overlap.
-      const own = table.share(place, other => (other & REUSES) === 0 && overlaps(other, key))
+      const own = table.share(slot, other => (other & REUSES) === 0 && overlaps(other, key))
       return own >= 0 ? own : null
     }
     const isEphemeral = binding.isEphemeral === true
     const isKept = fd >= 0 && !isScarce(fd, isEphemeral) && !(isEphemeral && this.rows.size >= EPHEMERAL_MAX)
-    const row = isKept ? table.add(place, key, fd) : -1
+    const row = isKept ? table.add(slot, key, fd) : -1
     if (row >= 0) return row
     if (fd >= 0) this.shim.fdClose(fd)
     if (!isEphemeral && !this.hasWarned) {

@@ -217,20 +217,20 @@ function sendBody(
   handle: FileHandle,
   parts: readonly (string | ByteRange)[],
 ): Promise<void> {
-  async function* pieces(): AsyncGenerator<Buffer> {
+  async function* chunks(): AsyncGenerator<Buffer> {
     for (const part of parts)
       if (typeof part === 'string') yield Buffer.from(part)
       else yield* readRangeOf(handle, part)
   }
-  return pipeline(Readable.from(pieces(), { objectMode: false, highWaterMark: READ_BYTES }), response)
+  return pipeline(Readable.from(chunks(), { objectMode: false, highWaterMark: READ_BYTES }), response)
 }
 
 async function* readRangeOf(handle: FileHandle, { first, last }: ByteRange): AsyncGenerator<Buffer> {
   for (let at = first; at <= last;) {
-    const piece = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, last + 1 - at))
-    const { bytesRead } = await handle.read(piece, 0, piece.length, at)
+    const chunk = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, last + 1 - at))
+    const { bytesRead } = await handle.read(chunk, 0, chunk.length, at)
     if (bytesRead === 0) throw new Error('the file has become shorter')
     at += bytesRead
-    yield piece.subarray(0, bytesRead)
+    yield chunk.subarray(0, bytesRead)
   }
 }

@@ -17,19 +17,19 @@ const SIZE = 2_000_000
 let directory: string
 let node: Node
 let service: FileService
-let told: string[]
+let reported: string[]
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'putnext-files-'))
   writeFileSync(join(directory, 'file'), Buffer.alloc(SIZE, 'x'))
   const arena = new Arena({ sizeBytes: 32 * 1024 * 1024, poison: true })
   node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }), { arena, shim: null })
-  told = []
+  reported = []
   service = await startFileService(node.network, {
     directory,
     port: 80,
     connectionsMax: 2,
-    reportLimit: (name, text) => told.push(`${name}: ${text}`),
+    reportLimit: (name, text) => reported.push(`${name}: ${text}`),
   })
 })
 
@@ -120,7 +120,9 @@ describe('service/files/file-service', () => {
       expect(refused.text).toMatch(/^HTTP\/1\.1 503 Service Unavailable\r\n/)
     }
     expect(service.counters).toMatchObject({ 'files-accepted': 2, 'files-refused-full': 2 })
-    expect(told).toEqual(['files.full: 2 connections to port 80 are open (the limit); new ones are refused'])
+    expect(reported).toEqual([
+      'files.full: 2 connections to port 80 are open (the limit); new ones are refused',
+    ])
     first.socket.destroy()
     await until(() => first.closed, 'one leaves')
     let third = ask(REQUEST)

@@ -41,8 +41,12 @@ export async function startFileService(
   const { port, address, reportLimit, connectionsMax = CONNECTIONS_MAX, ...served } = options
   const requests = { 'files-answered': 0, 'files-failed': 0 }
   const server = createFileServer(served, requests)
-  const place: ListenOptions = { port, service: 'files', ...(address === undefined ? {} : { address }) }
-  const listener = await network.listenStreams(place)
+  const listenOptions: ListenOptions = {
+    port,
+    service: 'files',
+    ...(address === undefined ? {} : { address }),
+  }
+  const listener = await network.listenStreams(listenOptions)
   // Emit 'listening' as node:http itself would: this starts its checks for connections that send nothing.
   server.emit('listening')
   const open = new Set<StreamSocket>()

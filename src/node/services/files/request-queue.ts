@@ -13,7 +13,7 @@ export const REQUESTS_AHEAD_MAX = 8
  * Bytes fed to the parser at a time. A 64 KiB chunk can hold thousands of requests, and the parser cannot stop within a
  * chunk.
  */
-const PIECE_BYTES = 256
+const CHUNK_BYTES = 256
 /** How long a peer may keep sending after a malformed request while it receives the error response, in ms. */
 const LINGER_MS = 2_000
 
@@ -70,14 +70,14 @@ class RequestQueue {
 
   private feed(chunk: Buffer, parse: (chunk: Buffer) => void): void {
     const { socket, waiting } = this
-    for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
+    for (let at = 0; at < chunk.length; at += CHUNK_BYTES) {
       if (!socket.writable || this.refusal !== null) return
       if (!socket.isPaused() && waiting.length >= REQUESTS_AHEAD_MAX) {
         this.held = true
         socket.pause()
       }
       if (socket.isPaused()) return void socket.unshift(chunk.subarray(at))
-      parse.call(socket, chunk.subarray(at, at + PIECE_BYTES))
+      parse.call(socket, chunk.subarray(at, at + CHUNK_BYTES))
     }
   }
 

@@ -40,7 +40,7 @@ const CONNECTIONS_PER_ADDRESS_MAX = 64
 const BODY_BYTES_MAX = 64 * 1024
 /** Longest life of a connection, in ms. Each piece of a file starts it again. */
 const CONNECTION_MS = 30_000
-const PIECE_BYTES = 128 * 1024
+const CHUNK_BYTES = 128 * 1024
 
 export interface WebRequest extends WholeMessage<RequestHead> {
   /** The client's address. */
@@ -166,13 +166,13 @@ async function sendFile(
   const file = reply.file!
   const end = sendsBody ? file.bytes : 0
   const headers = { ...reply.headers, 'content-length': `${file.bytes}` }
-  const buffer = Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, end))
+  const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, end))
   try {
     let isOpen = await exchange.sendPart(messageBytesOf(statusLine(reply), { headers }), end === 0)
-    for (let at = 0; isOpen && at < end; at += PIECE_BYTES) {
-      const piece = buffer.subarray(0, end - at)
-      if ((await file.read(piece, at)) < piece.length) throw new Error('the file has become shorter')
-      isOpen = await exchange.sendPart(piece, at + piece.length === end)
+    for (let at = 0; isOpen && at < end; at += CHUNK_BYTES) {
+      const chunk = buffer.subarray(0, end - at)
+      if ((await file.read(chunk, at)) < chunk.length) throw new Error('the file has become shorter')
+      isOpen = await exchange.sendPart(chunk, at + chunk.length === end)
     }
   } catch (cause) {
     exchange.close(new StackError('ERR_CONN_ABORTED', 'the file cannot be read', { cause }))

@@ -20,18 +20,18 @@ function flowTo(sent: Uint8Array[]): DatagramFlow {
 
 describe('service/iperf/datagram-connection', () => {
   it('a server answers each hello, a client no answer: two of them would talk for ever', () => {
-    const [said, answered]: [Uint8Array[], Uint8Array[]] = [[], []]
-    const [near, far] = [flowTo(said), flowTo(answered)]
+    const [output, answered]: [Uint8Array[], Uint8Array[]] = [[], []]
+    const [near, far] = [flowTo(output), flowTo(answered)]
     const client = new DatagramConnection(near, kernelNetwork.time, false)
     const server = new DatagramConnection(far, kernelNetwork.time, false)
     let connected = 0
     client.onConnect = () => connected++
     client.greet()
-    far.onDatagram!(said[0]!, HELLO_BYTES)
-    far.onDatagram!(said[0]!, HELLO_BYTES)
+    far.onDatagram!(output[0]!, HELLO_BYTES)
+    far.onDatagram!(output[0]!, HELLO_BYTES)
     expect(answered).toEqual([answerTo(helloBytes(), HELLO_BYTES), answerTo(helloBytes(), HELLO_BYTES)])
     for (const answer of answered) near.onDatagram!(answer, HELLO_BYTES)
-    expect([connected, said.length]).toEqual([1, 1])
+    expect([connected, output.length]).toEqual([1, 1])
     client.close()
     server.close()
   })

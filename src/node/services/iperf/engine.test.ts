@@ -14,17 +14,17 @@ import { ACCESS_DENIED, COOKIE_BYTES, jsonBytes, makeCookie, PARAM_EXCHANGE } fr
 import { IperfServer } from './server.ts'
 
 let server: IperfServer
-let told: IperfLine[]
+let reported: IperfLine[]
 const sockets: Socket[] = []
 
 beforeEach(async () => {
-  told = []
+  reported = []
   server = await IperfServer.start({
     network: kernelNetwork,
     port: 0,
     address: '127.0.0.1',
     intervalSeconds: 0.1,
-    report: line => told.push(line),
+    report: line => reported.push(line),
   })
 })
 
@@ -33,7 +33,7 @@ afterEach(() => {
   server.close()
 })
 
-const kinds = (): string[] => told.map(({ kind }) => kind)
+const kinds = (): string[] => reported.map(({ kind }) => kind)
 
 function parameters(changes: Partial<TestParameters> = {}): TestParameters {
   const read = readParameters({ tcp: true, time: 1 })
@@ -76,7 +76,7 @@ describe('service/iperf: server and client', () => {
     const { lines, done } = run({ direction, parallel: 2, seconds: 1 })
     await done
     await until(() => kinds().includes('end'))
-    const [own, theirs] = [lines, told].map(all => all.find(line => line.kind === 'end') as EndLine)
+    const [own, theirs] = [lines, reported].map(all => all.find(line => line.kind === 'end') as EndLine)
     expect(own!.streams.map(({ number, sending }) => [number, sending])).toEqual(
       theirs!.streams.map(({ number, sending }) => [number, !sending]),
     )
@@ -138,7 +138,7 @@ describe('service/iperf: server and client', () => {
     stop.abort()
     await done
     await until(() => kinds().includes('failed'))
-    expect(told.at(-1)).toEqual({ kind: 'failed', reason: 'the client ended the test' })
+    expect(reported.at(-1)).toEqual({ kind: 'failed', reason: 'the client ended the test' })
   })
 
   it('the end of the server is told to the client', async () => {
@@ -207,7 +207,7 @@ describe('service/iperf: peers that misbehave', () => {
     await until(() => kinds().includes('start'))
     stream.socket.resetAndDestroy()
     await until(() => kinds().includes('failed'))
-    expect(told.at(-1)).toMatchObject({ reason: expect.stringContaining('stream 1') as string })
+    expect(reported.at(-1)).toMatchObject({ reason: expect.stringContaining('stream 1') as string })
   })
 
   it('connections with a cookie of another test are refused', async () => {

@@ -196,7 +196,7 @@ class ServedTest implements SessionHost {
   private readonly link: ControlLink
   private readonly streams: TrafficStream[] = []
   private traffic: Traffic | null = null
-  private told: ServerOutput | null = null
+  private serverOutput: ServerOutput | null = null
   private datagrams: DatagramListener | null = null
   private readonly onOver: () => void
   private readonly time: BulkTime
@@ -210,7 +210,7 @@ class ServedTest implements SessionHost {
     this.onOver = onOver
     this.time = options.network.time
     this.deadline = after(this.time.now(), STEP)
-    this.watch = this.time.after(WATCH_EVERY, () => this.look())
+    this.watch = this.time.after(WATCH_EVERY, () => this.poll())
     options.report({ kind: 'accepted', ...control.remote })
     // Nagle's algorithm would hold back TEST_RUNNING, which starts the client's clock.
     options.network.apply(control, { noDelay: true, maxSegment: 0, windowBytes: 0 })
@@ -275,14 +275,14 @@ class ServedTest implements SessionHost {
   begin(parameters: TestParameters): void {
     const { network, intervalSeconds, report } = this.options
     this.deadline = null
-    if (parameters.wantsServerOutput) this.told = new ServerOutput()
+    if (parameters.wantsServerOutput) this.serverOutput = new ServerOutput()
     this.traffic = new Traffic({
       parameters,
       streams: this.streams,
       network,
       intervalSeconds,
       report: line => {
-        this.told?.take(line)
+        this.serverOutput?.take(line)
         report(line)
       },
       onUsedUp: null,
@@ -297,7 +297,7 @@ class ServedTest implements SessionHost {
   }
 
   output(own: SideResults, remote: SideResults): string | undefined {
-    return this.told?.finish(endLine(this.streams, own, remote))
+    return this.serverOutput?.finish(endLine(this.streams, own, remote))
   }
 
   over(outcome: SessionOutcome): void {
@@ -318,8 +318,8 @@ class ServedTest implements SessionHost {
   }
 
   /** Checks for timeouts, so that a hung client cannot lock others out forever. */
-  private look(): void {
-    this.watch = this.time.after(WATCH_EVERY, () => this.look())
+  private poll(): void {
+    this.watch = this.time.after(WATCH_EVERY, () => this.poll())
     const now = this.time.now()
     if (this.deadline !== null) {
       if (now > this.deadline) this.terminate('the client does not go on')

@@ -65,9 +65,9 @@ class Host implements ClientHost {
 }
 
 /** What one side said in a recording, states and documents in one text. */
-function said(steps: readonly Step[], who: Step[0]): string {
+function output(steps: readonly Step[], subject: Step[0]): string {
   return steps
-    .filter(([from]) => from === who)
+    .filter(([from]) => from === subject)
     .map(([, text]) => text)
     .join('')
 }
@@ -115,7 +115,7 @@ describe('service/iperf: the server with a recorded client', () => {
     for (const cut of [1, 3, 10_000]) {
       const { host, roles } = serveRecorded(steps, cut)
       expect(roles).toEqual(wanted)
-      expect(statesOf(host.sent)).toBe(statesOf(said(steps, 'server')))
+      expect(statesOf(host.sent)).toBe(statesOf(output(steps, 'server')))
       expect(host.outcome).toMatchObject({ kind: 'done', own: OWN })
       expect(host.measured).toBe(1)
     }
@@ -266,7 +266,7 @@ describe('service/iperf: the client with a recorded server', () => {
     if (read.kind !== 'parameters') throw new Error(read.reason)
     for (const cut of [1, 3, 10_000]) {
       const host = askRecorded(steps, read.parameters, cut)
-      expect(statesOf(host.sent)).toBe(statesOf(said(steps, 'client')))
+      expect(statesOf(host.sent)).toBe(statesOf(output(steps, 'client')))
       expect(host.outcome).toMatchObject({ kind: 'done' })
       expect([host.opened, host.measured]).toEqual([1, 1])
     }

@@ -118,8 +118,8 @@ export function endText(line: EndLine): string {
     const datagrams = endDatagrams(summed, sending, side)
     const again = side === 'sent' && retransmits !== null ? String(retransmits).padStart(4) : ''
     const fared = datagrams === null ? again : datagramText(datagrams)
-    const who = side === 'sent' ? 'sender' : 'receiver'
-    const rest = `${role(both, sending)}${fared.padEnd(4)}  ${who}`
+    const subject = side === 'sent' ? 'sender' : 'receiver'
+    const rest = `${role(both, sending)}${fared.padEnd(4)}  ${subject}`
     lines.push(row(id, 0, seconds, bytes, rate(bytes, seconds), rest))
   }
   for (const stream of streams) {

@@ -46,7 +46,7 @@ afterAll(() => {
 })
 
 /** Here `|` stands for CR and LF. */
-function say(words: string): Socket {
+function report(words: string): Socket {
   dialled.length = 0
   const client = connect((proxy.address() as AddressInfo).port, '127.0.0.1')
   client.write(words.replaceAll('|', '\r\n'))
@@ -56,7 +56,7 @@ function say(words: string): Socket {
 describe('service/socks: the HTTP proxy', () => {
   it('sends requests of one connection to their own hosts, and answers in order', async () => {
     const got = await text(
-      say(
+      report(
         'GET http://a/x/../%7e?q HTTP/1.1|Host: a|Proxy-Connection: keep-alive|Connection: x|X: 1|Y: 2||' +
           'POST http://u:p@[::1]:81 HTTP/1.1|Transfer-Encoding: chunked||2|hi|0||' +
           'POST http://b/ HTTP/1.0||',
@@ -72,7 +72,7 @@ describe('service/socks: the HTTP proxy', () => {
   })
 
   it('opens a tunnel, also for bytes that were sent early', async () => {
-    const got = await text(say('CONNECT a:443 HTTP/1.1||GET /in HTTP/1.0||'))
+    const got = await text(report('CONNECT a:443 HTTP/1.1||GET /in HTTP/1.0||'))
     expect(dialled).toEqual(['a 443'])
     expect(got).toMatch(/^HTTP\/1.1 200 Connection established\r\n\r\nHTTP\/1.1 200 OK[\s\S]*<GET \/in {2}>$/)
   })
@@ -87,7 +87,7 @@ describe('service/socks: the HTTP proxy', () => {
     // Without the last chunk, the client knows that something is missing.
     ['GET http://a/cut HTTP/1.1||', /^HTTP\/1.1 200 [\s\S]*\r\n\r\n(4\r\nhalf\r\n)?$/],
   ])('answers %j and ends', async (words, wanted) => {
-    expect(await text(say(words))).toMatch(wanted)
+    expect(await text(report(words))).toMatch(wanted)
   })
 
   const OPEN = ['GET http://a/open HTTP/1.0||', 'CONNECT a:80 HTTP/1.1||GET /open HTTP/1.0||']
@@ -95,7 +95,7 @@ describe('service/socks: the HTTP proxy', () => {
   it.each(OPEN.flatMap(words => ['server', 'client'].map(side => [side, words])))(
     'passes a reset of the %s on, in the middle of %j',
     async (side, words) => {
-      const client = say(words)
+      const client = report(words)
       let got = ''
       client.on('data', bytes => (got += bytes))
       await until(() => got.endsWith('half'))
@@ -106,20 +106,20 @@ describe('service/socks: the HTTP proxy', () => {
   )
 
   it('answers a client that has ended its side, and passes that end on', async () => {
-    const client = say('GET http://a/ HTTP/1.1|Host: a||').end()
+    const client = report('GET http://a/ HTTP/1.1|Host: a||').end()
     expect(await text(client)).toMatch(/^HTTP\/1.1 200 [\s\S]*<GET \/ Host a/)
     expect(upstream.writableEnded).toBe(true)
   })
 
   it('resets a client that could not see otherwise that chunks are missing', async () => {
-    const client = say('GET http://a/events HTTP/1.0||')
+    const client = report('GET http://a/events HTTP/1.0||')
     await once(client, 'data')
     upstream.destroy()
     await expect(once(client, 'end')).rejects.toMatchObject({ code: 'ECONNRESET' })
   })
 
   it('passes a head on at once, and leaves the server when the client has gone', async () => {
-    const client = say('GET http://a/events HTTP/1.1||')
+    const client = report('GET http://a/events HTTP/1.1||')
     expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 200 /)
     client.destroy()
     await once(upstream, 'close')

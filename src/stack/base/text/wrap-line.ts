@@ -27,12 +27,12 @@ const BETWEEN_ITEMS = /(?<=, | {2})(?! )/
  * @param indent - begins each line but the first
  */
 export function wrapLine(line: string, indent: string, columns: number): string[] {
-  const pieces = line
+  const parts = line
     .split(BETWEEN_ITEMS)
     .flatMap(item => (indent.length + widthOf(item) > columns ? item.split(/(?<= )/) : [item]))
-  const lines = [pieces.shift()!]
-  for (const piece of pieces)
-    if (widthOf(lines.at(-1) + piece) > columns) lines.push(indent + piece)
-    else lines[lines.length - 1] += piece
+  const lines = [parts.shift()!]
+  for (const part of parts)
+    if (widthOf(lines.at(-1) + part) > columns) lines.push(indent + part)
+    else lines[lines.length - 1] += part
   return lines.map(one => one.trimEnd())
 }

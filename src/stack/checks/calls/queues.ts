@@ -93,42 +93,42 @@ function breaksOrder(q: AnyQueue, mp: Mblk): boolean {
  * function refuses nothing, so each error has one source. `ownership.test.ts` shows that the two agree.
  * @returns false if it has done nothing
  */
-function sendUsual(q: AnyQueue, mp: Mblk, keeper: ModuleSupervisor): boolean {
-  const { arena } = keeper
+function sendUsual(q: AnyQueue, mp: Mblk, supervisor: ModuleSupervisor): boolean {
+  const { arena } = supervisor
   const { next } = q
-  if (arena.running !== keeper || keeper.endedSides !== 0 || lastPassed.mp !== null || next === null)
+  if (arena.running !== supervisor || supervisor.endedSides !== 0 || lastPassed.mp !== null || next === null)
     return false
-  if (!isPlainlyHeld(mp, keeper) || mp.type !== M_DATA || mp.band !== 0) return false
+  if (!isPlainlyHeld(mp, supervisor) || mp.type !== M_DATA || mp.band !== 0) return false
   if ((mp.offload !== 0 || mp.gsoSize !== 0) && !hasSoundOffload(mp)) return false
   const { cont } = mp
   let size = mp.wptr - mp.rptr
   if (cont !== null) {
-    if (cont?.cont !== null || !isPlainlyHeld(cont, keeper)) return false
+    if (cont?.cont !== null || !isPlainlyHeld(cont, supervisor)) return false
     size += cont.wptr - cont.rptr
-    markPassed(cont, keeper)
+    markPassed(cont, supervisor)
   }
-  markPassed(mp, keeper)
-  keeper.account(q).addData(0 - size)
+  markPassed(mp, supervisor)
+  supervisor.account(q).addData(0 - size)
   mp.selfPuts = 0
   arena.running = null
   passing.put(next, mp)
-  arena.running = keeper
-  if (mp.live === true && keeper.usesCheckedCalls === true) lastPassed.note(mp, keeper)
+  arena.running = supervisor
+  if (mp.live === true && supervisor.usesCheckedCalls === true) lastPassed.note(mp, supervisor)
   return true
 }
 
 function sendNext(q: AnyQueue, mp: Mblk): void {
-  const keeper = q?.keeper as ModuleSupervisor | null
-  if (keeper && mp && (mp.type === M_PROTO || keeper.endedSides !== 0) && breaksOrder(q, mp)) return
+  const supervisor = q?.keeper as ModuleSupervisor | null
+  if (supervisor && mp && (mp.type === M_PROTO || supervisor.endedSides !== 0) && breaksOrder(q, mp)) return
   send(putnext, q, q?.next, mp)
 }
 
 /** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
 export function putnext(q: AnyQueue, mp: Mblk): void {
-  const keeper = q?.keeper as ModuleSupervisor | null
+  const supervisor = q?.keeper as ModuleSupervisor | null
   // Here and in `sendUsual`, comparisons are spelled out: V8 needs a dozen instructions to find that a value is truthy.
-  const mayBeUsual = keeper !== undefined && keeper !== null && mp !== undefined && mp !== null
-  if (!mayBeUsual || sendUsual(q, mp, keeper) === false) sendNext(q, mp)
+  const mayBeUsual = supervisor !== undefined && supervisor !== null && mp !== undefined && mp !== null
+  if (!mayBeUsual || sendUsual(q, mp, supervisor) === false) sendNext(q, mp)
 }
 
 /** Sends a message back the way it came. @param mp - consumed @see qreply(9F) */

@@ -21,24 +21,25 @@ const isEnd = ({ isRead }: AnyQueue, { dblk, rptr, wptr }: Mblk): boolean =>
  * @returns the module's mistake, if it has made one
  */
 export function orderMistake(call: Call, q: AnyQueue, mp: Mblk): Error | null {
-  const keeper = q.keeper as ModuleSupervisor
+  const supervisor = q.keeper as ModuleSupervisor
   const side = q.isRead ? 1 : 2
   let text = 'this data comes after the end of the stream, which the module has passed on already'
   if (mp.type !== M_DATA) {
     if (!isEnd(q, mp) || q.removed || !isByteStream(q.stream)) return null
     const { queued, kept } = pendingBytes(q)
-    if (kept > 0) keeper.endedSides |= side
+    if (kept > 0) supervisor.endedSides |= side
     // Data that was queued behind the end is the module's own, such as a heartbeat. A kept message may be an incomplete
     // record that the module gives up, unless a timer or a Promise is pending.
     const bytes =
-      (keeper.dequeuedProto === mp ? 0 : queued) + (keeper.isAsync || keeper.awaitsTimer ? kept : 0)
+      (supervisor.dequeuedProto === mp ? 0 : queued) +
+      (supervisor.isAsync || supervisor.awaitsTimer ? kept : 0)
     if (bytes === 0) {
-      warnAtEnd(q, keeper.missingBytes(q))
+      warnAtEnd(q, supervisor.missingBytes(q))
       return null
     }
     const isUnserved = q.first !== null && q.service === null
     const where = isUnserved ? ' on a queue that has no "service" procedure' : ''
     text = `the end of the stream would overtake ${bytes} bytes that the module holds${where}`
-  } else if ((keeper.endedSides & side) === 0) return null
+  } else if ((supervisor.endedSides & side) === 0) return null
   return misuse(call, mp.dblk.arena, `${text}. ${REMEDY}`, 'ERR_MODULE_FAULT')
 }

@@ -6,7 +6,7 @@ import * as s from '../index.ts'
 import { canChangePackets } from './can-change.ts'
 import { moduleCompliance } from './compliance.ts'
 import type { ComplianceOptions } from './compliance-bench.ts'
-import { lineOfFunction } from './places.ts'
+import { lineOfFunction } from './locations.ts'
 
 const LINES = readFileSync(new URL(import.meta.url), 'utf8').split('\n')
 const base = { name: 'own', hiwat: 65_536, lowat: 16_384, open: () => ({}), close() {} }

@@ -7,7 +7,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, typeName } from '../../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../../streams/module.ts'
 import type { ModuleSupervisor } from '../module-supervisor.ts'
-import { placeInStack } from '../stack-frames.ts'
+import { locationInStack } from '../stack-frames.ts'
 import type { Bench } from './compliance-bench.ts'
 import { ModuleMistake } from './mistake.ts'
 import type { TestRuntime } from './runtime.ts'
@@ -40,7 +40,7 @@ export function faultOf({ events }: TestRuntime, details?: () => string): Module
     return new ModuleMistake(`"close" threw: ${thrownText(text)}`, { procedure: 'close' })
   // The errors of Putnext's calls say what to do.
   const reason = text.startsWith('StackError: ') ? thrownText(text) : `the module threw: ${thrownText(text)}`
-  return new ModuleMistake(reason, { place: placeInStack(text), details: details?.() })
+  return new ModuleMistake(reason, { place: locationInStack(text), details: details?.() })
 }
 
 /** Throws the result of {@link faultOf}. All that a case sees after a fault is only a symptom. */
@@ -62,7 +62,7 @@ export function watchTimers(timers: Timers): () => ModuleMistake | null {
     const text =
       'a timer is still armed after the stream was closed. In "close", call runtime.timers.cancel(timer)'
     return new ModuleMistake(text, {
-      place: placeInStack([...armed].find(([timer]) => timer.armed)?.[1].stack),
+      place: locationInStack([...armed].find(([timer]) => timer.armed)?.[1].stack),
     })
   }
 }

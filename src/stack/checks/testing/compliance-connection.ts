@@ -13,7 +13,7 @@ import { insertBetween, makeRig, type Probe, type Rig } from './probe.ts'
 /** Bytes of the long sample, which exceeds a block. */
 const LONG_BYTES = 70_001
 /** Largest piece in the rule that tries every size, in bytes. */
-const PIECE_BYTES_MAX = 1_500
+const CHUNK_BYTES_MAX = 1_500
 /** Most round trips of one conversation. */
 const ROUNDS_MAX = 1_000
 const WHOLE = 65_536
@@ -110,9 +110,9 @@ function converse(bench: Bench, data: Buffer, cuts: Cuts): number {
     for (const { stream } of ends) stream.close()
     return Math.max(greeting, most)
   } catch (cause) {
-    const pieces = (size: number): string => (size === WHOLE ? 'whole' : `in pieces of ${size}`)
+    const chunks = (size: number): string => (size === WHOLE ? 'whole' : `in pieces of ${size}`)
     const end = cuts.endsLater ? 'a later end (downEnd, upEnd)' : 'the end right behind them (isLast)'
-    const how = `${data.length} bytes, written ${pieces(cuts.write)} and received ${pieces(cuts.wire)}, with ${end}`
+    const how = `${data.length} bytes, written ${chunks(cuts.write)} and received ${chunks(cuts.wire)}, with ${end}`
     expectNoFault(bench.test, () => how)
     throw new Error(`${how}: ${(cause as Error).message}\n${ADVICE}`, { cause })
   }
@@ -123,7 +123,7 @@ const hasError = ({ top }: Rig): boolean => top.got.some(mp => mp.type === M_ERR
 export const connectionRules: Readonly<Record<string, Check>> = {
   'its peer gets the data that was written, in pieces of every size': bench => {
     const data = sample(bench, SHORT_BYTES)
-    for (let wire = 1, most = 1; wire <= Math.min(most, PIECE_BYTES_MAX); wire++)
+    for (let wire = 1, most = 1; wire <= Math.min(most, CHUNK_BYTES_MAX); wire++)
       most = converse(bench, data, { write: WHOLE, wire, endsLater: false })
   },
 

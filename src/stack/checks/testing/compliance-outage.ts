@@ -38,16 +38,16 @@ function runOutage(bench: Bench, losesCarrier: boolean): string[] {
   let isUp = false
   const report = (up: boolean): void =>
     bottom.send(makeLinkInfo(test.arena, { mtu: MTU_DEFAULT, capabilities: 0, up })!)
-  const wait = (delay: Duration, doing: string): void => {
+  const wait = (delay: Duration, action: string): void => {
     waitLong(test, delay)
-    expectNoFault(test, () => `while ${doing}`)
+    expectNoFault(test, () => `while ${action}`)
     const last = top.got.findLast(mp => controlCode(mp) === CTL_LINK_INFO)
     if (last !== undefined) isUp = readLinkInfo(last)?.up === true
   }
-  const passes = (direction: 'down' | 'up', delay: Duration, doing: string): boolean => {
+  const passes = (direction: 'down' | 'up', delay: Duration, action: string): boolean => {
     const { from, to } = endsOf(bench, direction)
     for (let i = 0; i < MESSAGES && from.canSend(); i++) from.send(bench.message(i))
-    wait(delay, doing)
+    wait(delay, action)
     const hasPassed = to.got.some(({ type }) => type === M_DATA)
     for (const probe of [top, bottom]) probe.discard()
     return hasPassed

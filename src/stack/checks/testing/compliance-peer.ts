@@ -27,7 +27,7 @@ export function connectionDefinition(info: AnyModule): Functions | null {
   return kind === 'connection' ? definition! : null
 }
 
-export const shakesHands = (definition: Functions | null): boolean =>
+export const completesHandshake = (definition: Functions | null): boolean =>
   definition?.greet !== undefined || definition?.isReady !== undefined
 
 /** Whole messages of the module's own, or else lines with every value of a byte. */
@@ -52,7 +52,7 @@ export function whyNoPeer(bench: Bench): string | null {
   if (peer !== undefined) return peer === false ? '"compliance" has "peer: false"' : null
   const { greet, down, downEnd, up } = definition
   if (!up || !(greet || down || downEnd)) return 'the module works in one direction'
-  if (shakesHands(definition)) return null
+  if (completesHandshake(definition)) return null
   const data = sample(bench, SHORT_BYTES)
   const wire = convert(bench, 'down', data)
   if (wire.hasThrown) return null

@@ -5,12 +5,12 @@ import { moduleFiles } from '../../streams/built-in.ts'
 import type { AnyModule } from '../../streams/module.ts'
 import { missingMembers } from '../declaration.ts'
 import { errorLocators } from '../open-error.ts'
-import { placeInStack } from '../stack-frames.ts'
+import { locationInStack } from '../stack-frames.ts'
 import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
 import { causeOf, expectNoFault, thrownText, watchTimers } from './compliance-cause.ts'
+import { lineOfFunction, UseTrace } from './locations.ts'
 import { ModuleMistake, OpenMistake } from './mistake.ts'
 import { numberedPacket } from './packets.ts'
-import { lineOfFunction, UseTrace } from './places.ts'
 import { insertBetween, makeRig } from './probe.ts'
 import { makeTestRuntime, type TestRuntime } from './runtime.ts'
 
@@ -18,7 +18,7 @@ const ARENA_BYTES = 16 * 1024 * 1024
 /** Memory of the last check that passed. Allocating it costs more than most checks, and poison hides its past. */
 let spareMemory: Uint8Array | null = null
 /** The places that traces have found, by module and by the text of the mistake. */
-const tracedPlaces = new WeakMap<AnyModule, Map<string, string | null>>()
+const tracedLocations = new WeakMap<AnyModule, Map<string, string | null>>()
 
 /** @returns a note on a flaw that breaks no rule; null if there is none */
 export function runCheck(info: AnyModule, options: ComplianceOptions, check: Check): string | null {
@@ -32,7 +32,7 @@ export function runCheck(info: AnyModule, options: ComplianceOptions, check: Che
     return note
   } catch (error) {
     if (!(error instanceof ModuleMistake) || error.clue.place) throw error
-    const place = tracedPlace(error, info, options, check) ?? placeInSource(error, info, options)
+    const place = tracedLocation(error, info, options, check) ?? locationInSource(error, info, options)
     throw place === null ? error : new ModuleMistake(error.text, { ...error.clue, place })
   }
 }
@@ -86,36 +86,36 @@ function openBench(test: TestRuntime, info: AnyModule, options: ComplianceOption
     // For a module from a file, the stream has wrapped the error.
     const cause = errorLocators.has(info) ? (error as Error).cause : error
     const stack = (cause as Error | null)?.stack ?? String(cause)
-    const clue = { place: placeInStack(stack) ?? moduleFiles.get(info) ?? null }
+    const clue = { place: locationInStack(stack) ?? moduleFiles.get(info) ?? null }
     throw new OpenMistake(`"open" threw: ${thrownText(stack)}`, clue, { cause })
   }
 }
 
 /** Repeats the case, which takes the same course, and traces the block that the module misuses. */
-function tracedPlace(
+function tracedLocation(
   { text, clue }: ModuleMistake,
   info: AnyModule,
   options: ComplianceOptions,
   check: Check,
 ): string | null {
   if (clue.block === undefined) return null
-  const places = tracedPlaces.get(info) ?? new Map<string, string | null>()
-  tracedPlaces.set(info, places)
-  if (!places.has(text)) {
+  const locations = tracedLocations.get(info) ?? new Map<string, string | null>()
+  tracedLocations.set(info, locations)
+  if (!locations.has(text)) {
     const test = makeTestRuntime({ arenaOptions: { sizeBytes: ARENA_BYTES } })
     const trace = new UseTrace(test.arena)
     try {
       runAttempt(test, info, options, check)
     } catch (again) {
       if (again instanceof ModuleMistake && again.text === text)
-        places.set(text, trace.placeOf(again.clue.block!))
+        locations.set(text, trace.locationOf(again.clue.block!))
     }
   }
-  return places.get(text) ?? null
+  return locations.get(text) ?? null
 }
 
 /** @returns the line of the function that has the mistake, or else only the file */
-function placeInSource(
+function locationInSource(
   { clue }: ModuleMistake,
   info: AnyModule,
   { source = '' }: ComplianceOptions,

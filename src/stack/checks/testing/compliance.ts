@@ -12,11 +12,11 @@ import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
 import { connectionRules } from './compliance-connection.ts'
 import { controlCases } from './compliance-control.ts'
 import { flowCases } from './compliance-flow.ts'
-import { counterCases, lifeCases } from './compliance-life.ts'
+import { counterCases, lifecycleCases } from './compliance-lifecycle.ts'
 import { memoryCases } from './compliance-memory.ts'
 import { outageCases } from './compliance-outage.ts'
 import { distinctFlows, packetRules, treatsBytesAlike } from './compliance-packets.ts'
-import { connectionDefinition, shakesHands, whyNoPeer } from './compliance-peer.ts'
+import { completesHandshake, connectionDefinition, whyNoPeer } from './compliance-peer.ts'
 import { runCheck } from './compliance-run.ts'
 import type { TrialFlow } from './packet-flows.ts'
 import { PacketTrial } from './packet-trial.ts'
@@ -72,9 +72,15 @@ export function moduleCompliance(
   const make = makeInfo as () => AnyModule
   const definition = connectionDefinition(make())
   // The general rules have no peer to complete a handshake, and would count a greeting as data.
-  const checks = shakesHands(definition)
+  const checks = completesHandshake(definition)
     ? counterCases
-    : { ...flowCases, ...memoryCases, ...controlCases, ...lifeCases, ...(definition === null && outageCases) }
+    : {
+        ...flowCases,
+        ...memoryCases,
+        ...controlCases,
+        ...lifecycleCases,
+        ...(definition === null && outageCases),
+      }
   const cases = Object.entries(checks).map(([name, check]) => {
     const run = (): void => {
       const note = runCheck(make(), options, check)

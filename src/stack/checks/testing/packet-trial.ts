@@ -22,7 +22,7 @@ import { ModuleMistake, sharedWrite } from './mistake.ts'
 
 const OFFLOADS = link.LINK_CSUM | link.LINK_TSO4 | link.LINK_TSO6 | link.LINK_USO
 /** Wait for a packet that does not come out at once, unless the module gives its patience. */
-const PATIENCE = milliseconds(100)
+const TIMEOUT = milliseconds(100)
 /** Time for which packets wait for a neighbour's address. */
 const RESOLUTION = milliseconds(1_000)
 
@@ -89,7 +89,7 @@ export class PacketTrial {
   send(direction: Direction, packet: PacketSnapshot, form: TrialForm = {}): PacketSnapshot[] {
     const { test, options } = this.bench
     const { from, to } = endsOf(this.bench, direction)
-    if (!from.canSend()) test.advance(options.patience ?? PATIENCE)
+    if (!from.canSend()) test.advance(options.patience ?? TIMEOUT)
     if (!from.canSend()) return []
     const { bytes } = packet
     const mp = buildMessage(test.arena, bytes, form.cut ? [form.cut] : [])
@@ -103,7 +103,7 @@ export class PacketTrial {
     const memory = kept && memoryOf(kept)
     from.send(mp)
     test.settle()
-    if (to.got.length === 0) test.advance(options.patience ?? PATIENCE)
+    if (to.got.length === 0) test.advance(options.patience ?? TIMEOUT)
     // A driver that turns packets back has one probe for both ends, so the far end is emptied first.
     const out = { down: [], up: [], [direction]: this.take(direction) } as Record<Direction, PacketSnapshot[]>
     out[opposite(direction)] = this.take(opposite(direction))

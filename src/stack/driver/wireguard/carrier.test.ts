@@ -10,7 +10,7 @@ import { ADDRESSES_MAX, AddressedCarrier, UNPROVEN_MAX } from './addressed.ts'
 import { type Carrier, JOB_LENGTH, TRAIN_WORDS } from './carrier.ts'
 import { ENDPOINT_WORDS, formatEndpoint } from './endpoint.ts'
 import { tunnelHost } from './host.ts'
-import { hasNativeWay, NativeCarrier, nativeCipher } from './native.ts'
+import { hasNativePath, NativeCarrier, nativeCipher } from './native.ts'
 import { portableCipher } from './portable.ts'
 
 const shim = tryShim() as (Shim & SocketCalls) | null
@@ -55,8 +55,8 @@ function prove({ called }: Carrier): void {
   if (called !== null) called.isProven = true
 }
 
-describe.skipIf(!hasNativeWay(shim))(
-  titled('wireguard/addressed', hasNativeWay(shim) ? '' : 'the native addon has no cipher'),
+describe.skipIf(!hasNativePath(shim))(
+  titled('wireguard/addressed', hasNativePath(shim) ? '' : 'the native addon has no cipher'),
   () => {
     /** Starts a server whose timers the test drives, and which cannot bind the addresses in `lacking`. */
     function start() {
@@ -148,7 +148,7 @@ describe('wireguard/carrier', () => {
   it.for(WAYS.flatMap(from => WAYS.map(to => [from, to] as const)))(
     'trains of the %s way arrive at the %s way as their datagrams',
     async ([from, to], { skip }) => {
-      skip([from, to].includes('native') && !hasNativeWay(shim), 'the native addon has no cipher')
+      skip([from, to].includes('native') && !hasNativePath(shim), 'the native addon has no cipher')
       const errors: string[] = []
       const [sender, receiver] = [listen(from, code => errors.push(code)), listen(to)]
       const far = outerEndpoint('127.0.0.1', receiver.port)
@@ -169,7 +169,7 @@ describe('wireguard/carrier', () => {
   it('the native way answers from each address that is called, up to its limit, and keeps its port', async ({
     skip,
   }) => {
-    skip(!hasNativeWay(shim), 'the native addon has no cipher')
+    skip(!hasNativePath(shim), 'the native addon has no cipher')
     const unbound: string[] = []
     const [client, server] = [listen('portable'), listen('native', address => unbound.push(address))]
     const addresses = Array.from({ length: ADDRESSES_MAX + 1 }, (_, i) => `127.1.${i >> 7}.${1 + (i & 127)}`)
@@ -202,10 +202,10 @@ describe('wireguard/carrier', () => {
     expect(shim!.socketBind(other, addresses[0]!, server.port)).toBe(-ERRNO.EADDRINUSE)
   })
 
-  it.skipIf(!hasNativeWay(shim))(
+  it.skipIf(!hasNativePath(shim))(
     titled(
       'the native way resumes a train in the middle after a full socket',
-      !hasNativeWay(shim) ? 'the native addon has no cipher' : '',
+      !hasNativePath(shim) ? 'the native addon has no cipher' : '',
     ),
     async () => {
       const real = shim!
@@ -237,10 +237,10 @@ describe('wireguard/carrier', () => {
     },
   )
 
-  it.skipIf(!hasNativeWay(shim))(
+  it.skipIf(!hasNativePath(shim))(
     titled(
       "the shim's cipher agrees with Node's, and stays inside its memory",
-      !hasNativeWay(shim) ? 'the native addon has no cipher' : '',
+      !hasNativePath(shim) ? 'the native addon has no cipher' : '',
     ),
     () => {
       const key = BYTES.slice(0, 32)

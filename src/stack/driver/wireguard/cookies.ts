@@ -19,9 +19,9 @@ import {
 } from './messages.ts'
 import { decrypt, encrypt, extendNonce, hash, KEY_BYTES, mac, NOTHING } from './primitives.ts'
 
-const SECRET_LIFE = seconds(120)
+const SECRET_LIFETIME = seconds(120)
 /** A little shorter than the secret's life, for the time that a message travels. */
-const COOKIE_LIFE = seconds(115)
+const COOKIE_LIFETIME = seconds(115)
 /** Handshake messages in one second above which the link is under load, for that second and the next. */
 export const LOAD_PER_SECOND = 50
 /** Most handshake messages processed in one second under load, from all addresses together. */
@@ -66,7 +66,7 @@ export class CookieJar {
     const cookie = decrypt(key, nonce, reply.subarray(COOKIE_SEALED), mac1)
     if (cookie === null) return false
     this.cookie = cookie
-    this.expiresAt = now + COOKIE_LIFE
+    this.expiresAt = now + COOKIE_LIFETIME
     this.macs.delete(index)
     return true
   }
@@ -127,7 +127,7 @@ export class HandshakeGate {
   private cookieFor(from: Int32Array, now: number): Uint8Array {
     if (now >= this.secretEndsAt) {
       this.secret = this.random(KEY_BYTES)
-      this.secretEndsAt = now + SECRET_LIFE
+      this.secretEndsAt = now + SECRET_LIFETIME
     }
     return mac(this.secret, new Uint8Array(from.buffer, from.byteOffset, from.byteLength))
   }

@@ -17,7 +17,7 @@ import { TcpConnection } from '../../socket/tcp/connection.ts'
 import { TcpListener } from '../../socket/tcp/listener.ts'
 import { LOAD_PER_SECOND, SOURCE_PER_SECOND } from './cookies.ts'
 import { COOKIE_REPLY, DATA, INITIATION, RESPONSE } from './messages.ts'
-import { hasNativeWay, nativeCipher } from './native.ts'
+import { hasNativePath, nativeCipher } from './native.ts'
 import type { TunnelPeer } from './peer.ts'
 import { portableCipher } from './portable.ts'
 import { decrypt, NOTHING } from './primitives.ts'
@@ -28,7 +28,7 @@ const AT_B = 'Endpoint = 192.0.2.2:51820'
 const shim = tryShim()
 const CIPHERS = [
   { way: 'portable', cipher: portableCipher },
-  { way: 'native', cipher: hasNativeWay(shim) ? nativeCipher(shim) : null },
+  { way: 'native', cipher: hasNativePath(shim) ? nativeCipher(shim) : null },
 ]
 
 const timesOf = (datagrams: OuterDatagram[]): number[] =>

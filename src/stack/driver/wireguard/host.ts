@@ -4,7 +4,7 @@ import { lookup } from 'node:dns'
 import type { Shim } from '../../host/shim.ts'
 import { AddressedCarrier } from './addressed.ts'
 import type { TunnelHost } from './carrier.ts'
-import { hasNativeWay, nativeCipher } from './native.ts'
+import { hasNativePath, nativeCipher } from './native.ts'
 import { PortableCarrier, portableCipher } from './portable.ts'
 
 /**
@@ -13,7 +13,7 @@ import { PortableCarrier, portableCipher } from './portable.ts'
  * @param run - runs a turn of the stack
  */
 export function tunnelHost(shim: Shim | null, arenaId: number, run: () => void): TunnelHost {
-  const way: Pick<TunnelHost, 'kind' | 'cipher' | 'listen'> = hasNativeWay(shim)
+  const way: Pick<TunnelHost, 'kind' | 'cipher' | 'listen'> = hasNativePath(shim)
     ? {
         kind: 'native',
         cipher: nativeCipher(shim),

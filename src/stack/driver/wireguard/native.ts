@@ -36,7 +36,7 @@ const UDP_SEGMENT = [17, 103] as const
 const UDP_GRO = [17, 104] as const
 
 /** Whether the shim has the calls, and this Node exports OpenSSL's cipher to it. */
-export const hasNativeWay = (shim: Shim | null): shim is Shim => shim?.aeadAvailable?.() === 1
+export const hasNativePath = (shim: Shim | null): shim is Shim => shim?.aeadAvailable?.() === 1
 
 export function nativeCipher(shim: Shim): BatchCipher {
   return {

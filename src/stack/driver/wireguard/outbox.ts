@@ -59,7 +59,7 @@ export class TunnelOutbox {
 
   /** Adds a message of the handshake. There must be room. */
   addFinished(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void {
-    this.arena.bytes.set(message, this.place(message.length, to, outlet))
+    this.arena.bytes.set(message, this.reserve(message.length, to, outlet))
   }
 
   /**
@@ -71,7 +71,7 @@ export class TunnelOutbox {
     this.session = session
     const { bytes } = this.arena
     const { jobs } = this
-    const at = this.place(plainBytes + DATA_OVERHEAD_BYTES, session.peer.endpoint, session.peer.outlet)
+    const at = this.reserve(plainBytes + DATA_OVERHEAD_BYTES, session.peer.endpoint, session.peer.outlet)
     const job = JOB_WORDS * this.jobCount++
     jobs[job + JOB_FROM] = at + DATA_HEADER_BYTES
     jobs[job + JOB_TO] = at + DATA_HEADER_BYTES
@@ -88,7 +88,7 @@ export class TunnelOutbox {
   }
 
   /** Appends a message to the last train, or begins a new train. @returns the message's offset */
-  private place(size: number, to: Int32Array, outlet: TunnelOutlet | null): number {
+  private reserve(size: number, to: Int32Array, outlet: TunnelOutlet | null): number {
     const { trains, block } = this
     const at = block.wptr
     block.wptr += size

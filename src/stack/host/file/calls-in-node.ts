@@ -4,7 +4,7 @@
 import fs from 'node:fs'
 import { utimesSeconds } from './times.ts'
 
-type Call = (numbers: readonly number[], name: string, data: string, pieces: readonly Uint8Array[]) => unknown
+type Call = (numbers: readonly number[], name: string, data: string, chunks: readonly Uint8Array[]) => unknown
 
 const itself = (fd = -1): string => `/proc/self/fd/${fd}`
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
@@ -43,7 +43,7 @@ const CALLS: Readonly<Record<string, Call>> = {
     )
   },
   truncate: ([fd = -1, size]) => fs.ftruncateSync(fd, size),
-  write: ([fd = -1, offset], _name, _data, pieces) => fs.writevSync(fd, pieces as Uint8Array[], offset),
+  write: ([fd = -1, offset], _name, _data, chunks) => fs.writevSync(fd, chunks as Uint8Array[], offset),
 }
 
 /** @throws the same errors as `node:fs` */

@@ -30,13 +30,13 @@ type TryLock = (path: string, mode: number) => Promise<FileHandle | null>
  * @throws StackError `ERR_BUSY`; `ERR_SHIM_MISSING` if there is neither a shim nor another way that excludes
  */
 export async function lockFile(path: string, mode: number, shim: Shim | null): Promise<FileHandle> {
-  const tryLock = shim === null ? verified(portableWay(path)) : byShim(shim)
+  const tryLock = shim === null ? verified(portableMethod(path)) : byShim(shim)
   const file = await tryLock(path, mode)
   if (file === null) throw hostError(`lock ${path}`, ERRNO.EAGAIN, BUSY)
   return file
 }
 
-function portableWay(path: string): TryLock {
+function portableMethod(path: string): TryLock {
   if (HAS_EXLOCK.includes(process.platform)) return byOpenFlag
   const program = findProgram(['flock'], ['/usr/bin', '/bin', process.env['PATH'] ?? ''].join(delimiter))
   if (program === null) throw noLock(path, 'there is no program flock')
@@ -90,21 +90,21 @@ const byOpenFlag: TryLock = (path, mode) =>
 /** The lock belongs to the open file, which flock(1) inherits as its descriptor 3. So it stays when the program ends. */
 async function runFlock(program: string, fd: number, path: string): Promise<boolean> {
   const { spawn } = await import('node:child_process')
-  let said = ''
+  let output = ''
   try {
     const child = spawn(program, ['-x', '-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] })
     child.stderr?.setEncoding('utf8').on('data', text => {
-      said += text
+      output += text
     })
     const [status, signal] = await once(child, 'close')
     if (status === 0) return true
     // Both util-linux and BusyBox are silent about a file that is locked already.
-    if (status === 1 && said === '') return false
-    said ||= `it ended with ${signal ?? status}`
+    if (status === 1 && output === '') return false
+    output ||= `it ended with ${signal ?? status}`
   } catch (error) {
-    said = (error as Error).message
+    output = (error as Error).message
   }
-  throw noLock(path, `${program} failed: ${said.trim()}`)
+  throw noLock(path, `${program} failed: ${output.trim()}`)
 }
 
 function noLock(path: string, why: string): StackError {

@@ -22,7 +22,7 @@ interface Reader {
   readonly untilMs: number
 }
 
-const LOOK_MS = 10
+const POLL_MS = 10
 /** Placeholder id for the reader expected at the start. No real reader has this id. */
 const FIRST = 0
 
@@ -91,7 +91,7 @@ export class OutputFiles {
     this.file = null
     this.file = await open(`${this.path}.${segment}`, 'w', 0o600)
     for (; this.oldest <= segment - this.limits.segments; this.oldest++) {
-      while (this.isRead(this.oldest) && !this.isEnding) await delay(LOOK_MS)
+      while (this.isRead(this.oldest) && !this.isEnding) await delay(POLL_MS)
       if (this.isRead(this.oldest)) return
       await rm(`${this.path}.${this.oldest}`, { force: true })
     }

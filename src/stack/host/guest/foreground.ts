@@ -23,12 +23,12 @@ export async function runInForeground<Result>(
     explain: (_, errno) => hostError('start a process', errno),
   })
   try {
-    const { keeper, program } = startInGuest(holder, temporary, argv, {
+    const { helper, program } = startInGuest(holder, temporary, argv, {
       ...options,
       cwd: '.',
       foreground: true,
     })
-    return await program.exited.then(onExit).finally(() => keeper.close())
+    return await program.exited.then(onExit).finally(() => helper.close())
   } finally {
     await holder.close()
   }

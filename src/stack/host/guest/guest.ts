@@ -126,9 +126,9 @@ export function openGuest(options: GuestOptions = {}): Guest {
       const path = resolve(spawning.cwd ?? '.')
       // After "sudo -u", the user may be unable to follow the path of the working directory.
       const cwd = path === firstCwd && !existsSync(path) ? `/proc/${holder.programPid}/cwd` : path
-      const { keeper, program } = startInGuest(holder, temporary, [command, ...args], { ...spawning, cwd })
-      helpers.add(keeper)
-      void keeper.ended.then(() => helpers.delete(keeper))
+      const { helper, program } = startInGuest(holder, temporary, [command, ...args], { ...spawning, cwd })
+      helpers.add(helper)
+      void helper.ended.then(() => helpers.delete(helper))
       return program
     },
     close: async () => void (await Promise.all([...helpers].map(helper => helper.close()))),

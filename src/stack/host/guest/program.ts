@@ -67,7 +67,7 @@ export function exitLike({ status, shellCode }: GuestExit): never {
 
 /** Passes our signals on, except those that reached the program through our process group, as a terminal's do. */
 class SignalRelay {
-  keeper!: GuestHelper
+  helper!: GuestHelper
   private readonly holder: GuestHelper
   private isSuspending = false
   private hasPassedStop = false
@@ -80,7 +80,7 @@ class SignalRelay {
     this.holder = holder
     for (const name of PASSED) process.on(`SIG${name}`, this.onSignal)
     holder.onReport = (signal, wentToGroup) => {
-      const isInGroup = processGroupOf(this.keeper.programPid) === processGroupOf(process.pid)
+      const isInGroup = processGroupOf(this.helper.programPid) === processGroupOf(process.pid)
       if (wentToGroup === 0 || !isInGroup) this.pass(signal)
       this.unanswered--
       setImmediate(() => this.followStop())
@@ -94,7 +94,7 @@ class SignalRelay {
   }
 
   onStop(by: number): void {
-    const [, , group, , , foreground] = statFields(this.keeper.programPid) ?? []
+    const [, , group, , , foreground] = statFields(this.helper.programPid) ?? []
     const hasTerminal = group !== undefined && group === foreground
     const isApart = group !== undefined && Number(group) !== processGroupOf(process.pid)
     const hadTerminal = hasTerminal || this.stoppedGroup?.hadTerminal === true
@@ -123,11 +123,11 @@ class SignalRelay {
       if (group?.hadTerminal) guestShim().passTerminal(group.id)
       if (group !== null && sendSignal(-group.id, 'SIGCONT')) return
     }
-    this.keeper.send(signal)
+    this.helper.send(signal)
   }
 
   private isStopped(): boolean {
-    return statFields(this.keeper.programPid)?.[0] === 'T'
+    return statFields(this.helper.programPid)?.[0] === 'T'
   }
 
   private followStop(): void {
@@ -157,7 +157,7 @@ export function startInGuest(
   temporary: readonly string[],
   argv: readonly string[],
   options: GuestSpawnOptions & { readonly cwd: string },
-): { readonly keeper: GuestHelper; readonly program: GuestProgram } {
+): { readonly helper: GuestHelper; readonly program: GuestProgram } {
   const { cwd, env = process.env, stdio = 'inherit', foreground, ignoresHangup } = options
   const pipes: (Socket | undefined)[] = []
   const farEnds: number[] = []
@@ -175,9 +175,9 @@ export function startInGuest(
   const namespaces = holder.programPid === 0 ? '' : `/proc/${holder.programPid}`
   const place = [namespaces, cwd, ...(ignoresHangup ? ['nohup'] : [])]
   const relay = foreground ? new SignalRelay(holder) : null
-  let keeper: GuestHelper
+  let helper: GuestHelper
   try {
-    keeper = new GuestHelper({
+    helper = new GuestHelper({
       stdio: [0, 1, 2].map(streamOf),
       lists: [temporary, place, originalBytes(argv, 'cmdline'), originalBytes(variables, 'environ')],
       explain: (step, errno) => startFailure(step, errno, argv[0]!, cwd),
@@ -190,19 +190,19 @@ export function startInGuest(
     for (const fd of farEnds) guestShim().fdClose(fd)
   }
   const [stdin = null, stdout = null, stderr = null] = pipes
-  keeper.channel.ref()
+  helper.channel.ref()
   const exited = new Promise<GuestExit>(resolve => {
-    keeper.onReport = (low, high) => (low === STOPPED ? relay?.onStop(high) : resolve(exitOf(low, high)))
-    void keeper.ended.then(() => resolve(exitOf(signals.SIGKILL, 0)))
+    helper.onReport = (low, high) => (low === STOPPED ? relay?.onStop(high) : resolve(exitOf(low, high)))
+    void helper.ended.then(() => resolve(exitOf(signals.SIGKILL, 0)))
   }).finally(() => {
     relay?.close()
     stdin?.destroy()
-    if (keeper.channel.writable) keeper.channel.unref()
+    if (helper.channel.writable) helper.channel.unref()
   })
-  if (relay !== null) relay.keeper = keeper
+  if (relay !== null) relay.helper = helper
   const kill = (signal: NodeJS.Signals = 'SIGTERM'): void => {
     if (!(signal in signals)) throw new StackError('ERR_BAD_ARGUMENT', `there is no signal ${signal}`)
-    keeper.send(signals[signal])
+    helper.send(signals[signal])
   }
-  return { keeper, program: { pid: keeper.programPid, stdin, stdout, stderr, exited, kill } }
+  return { helper, program: { pid: helper.programPid, stdin, stdout, stderr, exited, kill } }
 }

@@ -54,8 +54,8 @@ export function watchLinks(
   onChange: (link: KernelLink | null) => void,
   onDeleted?: (index: number) => void,
 ): () => void {
-  const doing = 'watch the interfaces of the kernel'
-  const fd = orThrow(shim.netlinkOpen(namespace, NETLINK_ROUTE), doing)
+  const action = 'watch the interfaces of the kernel'
+  const fd = orThrow(shim.netlinkOpen(namespace, NETLINK_ROUTE), action)
   const read = (status: number): void => {
     const length = shim.netlinkTalk(fd, REQUEST, REPLY)
     if (status < 0 || length === -ERRNO.ENOBUFS) {
@@ -78,7 +78,7 @@ export function watchLinks(
   const attached =
     joined < 0 ? joined : shim.attach(fd, arenaId, new Int32Array(DESC_WORDS), new Float64Array(1), read)
   if (attached < 0) shim.fdClose(fd)
-  const port = orThrow(attached, doing) as PortId
+  const port = orThrow(attached, action) as PortId
   shim.pollStart(port, POLL_READABLE)
   shim.portRef(port, 0)
   let isOpen = true

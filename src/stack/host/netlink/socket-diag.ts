@@ -10,22 +10,27 @@ const REPLY = new Uint8Array(32 * 1024)
 export const openSocketDiag = (shim: Shim, path = ''): number => shim.netlinkOpen(path, NETLINK_SOCK_DIAG)
 
 /** Yields one message for each socket, valid until the next. @throws StackError */
-export function* askSockets(shim: Shim, fd: number, first: Uint8Array, doing: string): Generator<DataView> {
+export function* askSockets(shim: Shim, fd: number, first: Uint8Array, action: string): Generator<DataView> {
   for (let request = first; ; request = new Uint8Array()) {
-    const length = orThrow(shim.netlinkTalk(fd, request, REPLY), doing)
+    const length = orThrow(shim.netlinkTalk(fd, request, REPLY), action)
     for (const message of netlink.parseMessages(REPLY.subarray(0, length))) {
       if (message.type < NLMSG_MIN_TYPE)
-        return void orThrow(-netlink.parseAcknowledgement(message).errno, doing)
+        return void orThrow(-netlink.parseAcknowledgement(message).errno, action)
       yield message.body
     }
   }
 }
 
 /** As {@link askSockets}, in the namespace with this path. @throws StackError */
-export function* listSockets(shim: Shim, path: string, dump: Uint8Array, doing: string): Generator<DataView> {
-  const fd = orThrow(openSocketDiag(shim, path), doing)
+export function* listSockets(
+  shim: Shim,
+  path: string,
+  dump: Uint8Array,
+  action: string,
+): Generator<DataView> {
+  const fd = orThrow(openSocketDiag(shim, path), action)
   try {
-    yield* askSockets(shim, fd, dump, doing)
+    yield* askSockets(shim, fd, dump, action)
   } finally {
     shim.fdClose(fd)
   }

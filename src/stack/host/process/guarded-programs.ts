@@ -8,7 +8,7 @@ import { distFile } from '../package-path.ts'
 import { sharedNowUs } from '../shared-clock.ts'
 import { withholdDescriptors } from './inherited-descriptors.ts'
 import { descendantsOf, sendSignal, shellExitCode, statFields } from './processes.ts'
-import type { EndedBy, GuardedProgram, GuardNews, GuardOrder } from './program-guard.ts'
+import type { EndedBy, GuardedProgram, GuardMessage, GuardOrder } from './program-guard.ts'
 
 export interface ProgramLeash {
   /** When aborted, the program is asked to exit. */
@@ -33,7 +33,7 @@ export type ProgramEnd =
 
 interface Known {
   readonly leash: ProgramLeash
-  began: Extract<GuardNews, { kind: 'began' }> | null
+  began: Extract<GuardMessage, { kind: 'began' }> | null
   /** The reason for which this process has killed the program. The guard may see the exit before the order. */
   killedBy?: EndedBy
   readonly end: (end: ProgramEnd) => void
@@ -147,7 +147,7 @@ export class GuardedPrograms {
     // The guard alone must not keep this process alive.
     guard.unref()
     guard.channel?.unref()
-    guard.on('message', news => this.onNews(news as GuardNews))
+    guard.on('message', update => this.onNotice(update as GuardMessage))
     guard.on('error', () => {})
     guard.once('exit', () => this.lost(guard))
     return guard
@@ -180,18 +180,18 @@ export class GuardedPrograms {
     if (this.guard?.connected === true) this.guard.send(order, () => {})
   }
 
-  private onNews(news: GuardNews): void {
-    if (news.kind === 'ready') return
-    if (news.kind === 'cut') return this.onCut(news.path, news.trouble)
-    const known = this.known.get(news.id)
+  private onNotice(update: GuardMessage): void {
+    if (update.kind === 'ready') return
+    if (update.kind === 'cut') return this.onCut(update.path, update.trouble)
+    const known = this.known.get(update.id)
     if (known === undefined) return
-    if (news.kind === 'failed') return known.end(news)
-    if (news.kind === 'ended') {
-      const isOurs = news.by === 'kill' || news.exitCode === shellExitCode(null, 'SIGKILL')
-      return known.end(isOurs ? { ...news, by: known.killedBy ?? news.by } : news)
+    if (update.kind === 'failed') return known.end(update)
+    if (update.kind === 'ended') {
+      const isOurs = update.by === 'kill' || update.exitCode === shellExitCode(null, 'SIGKILL')
+      return known.end(isOurs ? { ...update, by: known.killedBy ?? update.by } : update)
     }
-    known.began = news
-    known.leash.onBegan?.(news.pid)
+    known.began = update
+    known.leash.onBegan?.(update.pid)
   }
 
   /** Handles the guard's death: without it, nothing would enforce the programs' deadlines. */

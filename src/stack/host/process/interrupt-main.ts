@@ -5,7 +5,7 @@
 
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import { fileFrames, placeOfFrame } from '../../base/stack-trace.ts'
+import { fileFrames, locationOfFrame } from '../../base/stack-trace.ts'
 import { LISTENER_KEY } from './stall-slots.ts'
 
 /** Longest wait for the main thread, in ms. It cannot be interrupted in a system call. */
@@ -39,9 +39,9 @@ const evaluate = (expression: string): Promise<unknown> =>
   ask(async session => (await session.post('Runtime.evaluate', { expression, silent: true })).result.value)
 
 /** The innermost `FILE:LINE` of a user's code that the main thread runs; null if it runs none, or does not say. */
-export async function placeInUsersCode(ownFolder: string): Promise<string | null> {
+export async function locationInUsersCode(ownFolder: string): Promise<string | null> {
   const frames = fileFrames(String(await evaluate(STACK)))
-  return placeOfFrame(frames.find(({ file }) => !file.startsWith(ownFolder)))
+  return locationOfFrame(frames.find(({ file }) => !file.startsWith(ownFolder)))
 }
 
 const LISTENER = `globalThis[Symbol.for('${LISTENER_KEY}')]`

@@ -40,7 +40,7 @@ export type GuardOrder =
 /** The cause of a program's end. `late`: its deadline has passed. `lost`: its guard has died. */
 export type EndedBy = 'itself' | 'timeout' | 'stop' | 'kill' | 'late' | 'lost'
 
-export type GuardNews =
+export type GuardMessage =
   | { readonly kind: 'ready' }
   | { readonly kind: 'began'; readonly id: number; readonly pid: number; readonly adopter: number | null }
   /** The output in `PATH.0`, `PATH.1` and so on is not stored any further. */
@@ -75,7 +75,7 @@ interface Running {
 
 const running = new Map<number, Running>()
 const written = new Map<string, OutputFiles>()
-const report = (news: GuardNews): void => void process.send?.(news, () => {})
+const report = (update: GuardMessage): void => void process.send?.(update, () => {})
 
 function kill(one: Running, by: EndedBy): void {
   if (one.by === 'itself' || by === 'late') one.by = by
@@ -119,7 +119,7 @@ function start(program: GuardedProgram): { family: ProcessFamily; outputs: Map<s
 }
 
 /** @throws the error of `spawn` */
-async function run(id: number, program: GuardedProgram, untilUs: number): Promise<GuardNews> {
+async function run(id: number, program: GuardedProgram, untilUs: number): Promise<GuardMessage> {
   // The deadline passed while the owner or this process was stopped.
   if (sharedNowUs() >= untilUs) return { kind: 'ended', id, exitCode: -1, by: 'late', outputTrouble: null }
   const { family, outputs } = start(program)
@@ -170,7 +170,7 @@ function obey(order: GuardOrder): void {
   if (order.kind === 'run') {
     const { id } = order
     // An error of our own, as for a pipe, names its cause only in the message.
-    const failed = ({ code = 'EIO', message }: NodeJS.ErrnoException): GuardNews => ({
+    const failed = ({ code = 'EIO', message }: NodeJS.ErrnoException): GuardMessage => ({
       kind: 'failed',
       id,
       errno: code === 'ERR_HOST' ? message : code,

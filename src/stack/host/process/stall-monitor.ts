@@ -58,7 +58,7 @@ export async function startStallMonitor(shared: Int32Array): Promise<void> {
     stdout: true,
     stderr: true,
   })
-  const tellMonitor = (): void => {
+  const notifyMonitor = (): void => {
     const before = signals
     signals = countedSignals()
     if (signals.join() === before.join()) return
@@ -69,7 +69,7 @@ export async function startStallMonitor(shared: Int32Array): Promise<void> {
   }
   const onListener = (name: string | symbol): void => {
     // `newListener` comes before the listener is added.
-    if (String(name).startsWith('SIG')) queueMicrotask(tellMonitor)
+    if (String(name).startsWith('SIG')) queueMicrotask(notifyMonitor)
   }
   ;(process as NodeJS.EventEmitter).on('newListener', onListener).on('removeListener', onListener)
   setInterval(() => Atomics.add(shared, SLOT.beats, 1), BEAT_MS).unref()

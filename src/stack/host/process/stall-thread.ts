@@ -7,7 +7,7 @@ import { write } from 'node:fs'
 import { createRequire } from 'node:module'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
-import { endBySignal, isAtBreakpoint, logInMain, placeInUsersCode, runningNode } from './interrupt-main.ts'
+import { endBySignal, isAtBreakpoint, locationInUsersCode, logInMain, runningNode } from './interrupt-main.ts'
 import { type LogLevel, logLine } from './process-log.ts'
 import { BEAT_MS, type MonitorData } from './stall-monitor.ts'
 import { SLOT } from './stall-slots.ts'
@@ -48,10 +48,10 @@ async function log(level: LogLevel, name: string, text: string): Promise<void> {
   await Promise.race([new Promise(resolve => write(STDERR, line, resolve)), delay(GRACE_MS)])
 }
 
-async function reportPlace(place: string): Promise<void> {
+async function reportLocation(location: string): Promise<void> {
   reported = 'place'
   const node = read(SLOT.hasListener) === 1 ? await runningNode() : null
-  const where = node === null ? place : `${place} in the node ${node}`
+  const where = node === null ? location : `${location} in the node ${node}`
   if (await isAtBreakpoint())
     await log('info', 'node.stalled', `a debugger has paused the process at ${where}`)
   else await log('error', 'node.stalled', `the process is stuck at ${where}, probably in an endless loop`)
@@ -62,12 +62,12 @@ async function checkStall(): Promise<void> {
   const isSignalled = (): boolean => signalsBefore > read(SLOT.handledSignals)
   if (!isSignalled() && (reported === 'place' || read(SLOT.reports) === 0)) return
   if (isSignalled()) await delay(GRACE_MS)
-  const place = await placeInUsersCode(ownFolder)
+  const location = await locationInUsersCode(ownFolder)
   if (read(SLOT.beats) !== beats) return
-  if (place !== null && reported !== 'place') await reportPlace(place)
+  if (location !== null && reported !== 'place') await reportLocation(location)
   if (!isSignalled()) return
   // Putnext's own work and system calls come to an end, and the signal is handled then.
-  if (place !== null || signalsBefore > 1) {
+  if (location !== null || signalsBefore > 1) {
     await log('error', 'node.aborted', `${lastSignal} ends the stalled process without an orderly shutdown`)
     await endBySignal(lastSignal)
   } else if (reported === 'nothing') {

@@ -272,8 +272,8 @@ describe.each(FAMILIES)('inet/balancer: packets to $virtual', ({ backends, clien
 
   it('translation: a connection that a backend refuses goes to another one, until three have refused it', () => {
     const service = farm(true)
-    const told: string[] = []
-    service.onSilent = address => void told.push(address)
+    const reported: string[] = []
+    service.onSilent = address => void reported.push(address)
     fixture.link.bring(segment(client, virtual, [4_000, 80], SYN))
     const tried: string[] = []
     for (;;) {
@@ -287,7 +287,7 @@ describe.each(FAMILIES)('inet/balancer: packets to $virtual', ({ backends, clien
     const [first, second] = tried
     expect([...backends].sort()).toEqual([first, second].sort())
     expect(tried).toEqual([first, second, first, second])
-    expect(told).toEqual([first, second, first])
+    expect(reported).toEqual([first, second, first])
     expect(fixture.link.take().map(read)).toEqual([
       { source: virtual, destination: client, ports: [80, 4_000] },
     ])
@@ -326,14 +326,14 @@ describe.each(FAMILIES)('inet/balancer: packets to $virtual', ({ backends, clien
 
   it('another balancer goes on with translated connections', () => {
     const service = farm(true)
-    const news = () => balancer.takeChangedPages().flatMap(page => balancer.sharedFlows(page))
+    const update = () => balancer.takeChangedPages().flatMap(page => balancer.sharedFlows(page))
     fixture.link.bring(segment(client, virtual, [4_000, 80], SYN))
     const there = read(inside.take()[0]!)
     // Nobody has answered yet. When somebody does, that is news.
-    expect(news()).toEqual([])
+    expect(update()).toEqual([])
     inside.bring(segment(there.destination, virtual, [80, there.ports[0]], SYN | ACK))
     fixture.link.take()
-    const shared = news()
+    const shared = update()
     expect(shared).toHaveLength(1)
     balancer.forgetFlows()
     expect(balancer.flows.count).toBe(0)
@@ -345,9 +345,9 @@ describe.each(FAMILIES)('inet/balancer: packets to $virtual', ({ backends, clien
       ports: [80, 4_000],
     })
     // One that is about to end is no open one there, either: that would be kept for hours.
-    news()
+    update()
     fixture.link.bring(segment(client, virtual, [4_000, 80], FIN | ACK))
-    const ending = news()
+    const ending = update()
     balancer.forgetFlows()
     expect(balancer.adoptFlows(ending)).toBe(1)
     expect(service.describe().map(({ connections }) => connections)).toEqual([0, 0])

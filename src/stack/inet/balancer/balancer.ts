@@ -142,7 +142,7 @@ export class Balancer implements FrontEnd {
   add(options: VirtualServiceOptions): VirtualService {
     const protocol = options.protocol === 'tcp' ? IPPROTO_TCP : IPPROTO_UDP
     const service = new VirtualService(options, protocol, this.backends, this.flows, isLoss => {
-      this.openings.lookNow()
+      this.openings.checkNow()
       if (isLoss) this.resets.begin(false)
     })
     const { address, ports } = options

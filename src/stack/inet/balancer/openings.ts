@@ -26,7 +26,7 @@ const HELD_MAX = 1_024
 const SLOT_BYTES = 128
 /** Time in ms to hold a segment. After that the client retransmits it. */
 const HOLD_MS = 1_000
-const LOOK_MS = 25
+const POLL_MS = 25
 /**
  * Time in ms after which an unanswered segment gets its backend checked, unless the backend has answered another
  * connection meanwhile.
@@ -68,7 +68,7 @@ export class Openings {
   /** Index of the oldest segment, and one past the newest. Both only increase. */
   private first = 0
   private end = 0
-  private readonly timer = new Timer(() => this.look())
+  private readonly timer = new Timer(() => this.poll())
 
   /** @param onUnanswered - called for backends that do not answer */
   constructor(ip: Ip, flows: Flows, backends: Backends, onUnanswered: (backend: number) => void) {
@@ -100,7 +100,7 @@ export class Openings {
     words[at + NEWS] = 0
     this.refusals[slot] = this.sending < 0 ? 0 : this.refusals[this.sending]!
     copyBytes(mp.dblk.arena, 'stack', this.bytes, slot * SLOT_BYTES, mp.bytes, mp.rptr, size)
-    if (!this.timer.armed) this.arm(LOOK_MS)
+    if (!this.timer.armed) this.arm(POLL_MS)
   }
 
   private arm(ms: number): void {
@@ -109,21 +109,21 @@ export class Openings {
   }
 
   /** Rechecks the held segments now, because a backend was found to be unresponsive. */
-  lookNow(): void {
+  checkNow(): void {
     if (this.first < this.end) this.arm(0)
   }
 
-  private look(): void {
+  private poll(): void {
     const { now } = this
     // Read `end` first: a resent segment is appended again, and must not be checked twice in this pass.
     const { end } = this
-    for (let i = this.first; i < end; i++) this.lookAt(i & (HELD_MAX - 1), now)
+    for (let i = this.first; i < end; i++) this.inspect(i & (HELD_MAX - 1), now)
     while (this.first < this.end && this.words[(this.first & (HELD_MAX - 1)) * SLOT_WORDS + SIZE] === 0)
       this.first++
-    if (this.first < this.end) this.arm(LOOK_MS)
+    if (this.first < this.end) this.arm(POLL_MS)
   }
 
-  private lookAt(slot: number, now: number): void {
+  private inspect(slot: number, now: number): void {
     const { backends, flows, words } = this
     const at = slot * SLOT_WORDS
     if (words[at + SIZE] === 0) return

@@ -32,7 +32,7 @@ import type { ProtocolTimer, TransportDefinition, TransportHandlers } from './ty
 /** Unsent bytes, and blocks, at which the program must wait. */
 const [SEND_BYTES, SEND_BLOCKS] = [64 * 1024, 256]
 /** Longest handshake, and longest time without progress after the program has closed, in ms. */
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 /** Time for which a finished connection still answers its peer, whose last acknowledgement may be lost, in ms. */
 const LINGER_MS = 30_000
 /** Wait for free blocks, in ms. */
@@ -114,7 +114,7 @@ export class CustomConnection implements ConnectionEnd {
   start(settings: ConnectionSettings, q: AnyQueue | null): void {
     this.isClient = q !== null
     this.apply(settings)
-    this.deadline.set(PATIENCE_MS)
+    this.deadline.set(TIMEOUT_MS)
     this.runner.run('connection', () => {
       const { definition } = this.owner
       const handlers = definition.connection(new CheckedConnection(this), this.owner.options as undefined)
@@ -247,7 +247,7 @@ export class CustomConnection implements ConnectionEnd {
     if (this.reason !== null) return true
     const before = this.owed('closed')
     const wasHeld = this.buffers.free(held as Mblk)
-    if (this.owed('closed') < before) this.deadline.set(PATIENCE_MS)
+    if (this.owed('closed') < before) this.deadline.set(TIMEOUT_MS)
     return wasHeld
   }
 
@@ -393,7 +393,7 @@ export class CustomConnection implements ConnectionEnd {
     this.isOrphan = this.isShut = true
     if (this.reason !== null) return
     if (this.losesData || (!this.isOpen && this.buffers.pendingBytes === 0)) return this.abort()
-    this.deadline.set(PATIENCE_MS)
+    this.deadline.set(TIMEOUT_MS)
     this.wake.set(0)
   }
 

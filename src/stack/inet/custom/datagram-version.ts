@@ -1,7 +1,7 @@
 /** One running version of a protocol without connections: its port, and all that must end with it. */
 import { fold, sumBytes } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
-import { isBytes, placeIn, withPlace } from '../../base/user-code.ts'
+import { isBytes, locationIn, withLocation } from '../../base/user-code.ts'
 import { IPPROTO_UDP } from '../../base/wire.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
@@ -223,7 +223,11 @@ export class DatagramVersion {
     for (const { link, text } of this.memberships.all) {
       if (link !== 0) continue
       const problem = `${definition.name} waits to join ${text}, but the links are: ${links}`
-      this.carrier.runtime.event('warn', 'protocol.no-link', withPlace(problem, placeIn(definition, null)))
+      this.carrier.runtime.event(
+        'warn',
+        'protocol.no-link',
+        withLocation(problem, locationIn(definition, null)),
+      )
     }
   }
 }

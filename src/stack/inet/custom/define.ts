@@ -3,7 +3,7 @@
 import { StackError } from '../../base/errors.ts'
 import { readOptions } from '../../base/module-options.ts'
 import { sharedTable } from '../../base/shared-table.ts'
-import { isInSiteFile, noteSite, placeIn, thrownMessage, withPlace } from '../../base/user-code.ts'
+import { isInSiteFile, locationIn, noteSite, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { endReplaced } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
@@ -191,8 +191,8 @@ function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
   } catch (cause) {
     const isRefusal = (cause as StackError | null)?.code === 'ERR_BAD_CONFIG'
     const text = `${isRefusal ? '' : `protocols.${definition.name}: `}${thrownMessage(cause)}`
-    const place = placeIn(definition, isInSiteFile(definition, cause) ? cause : null)
-    throw new StackError('ERR_BAD_CONFIG', withPlace(text, place), { cause })
+    const location = locationIn(definition, isInSiteFile(definition, cause) ? cause : null)
+    throw new StackError('ERR_BAD_CONFIG', withLocation(text, location), { cause })
   }
 }
 
@@ -200,7 +200,11 @@ function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
 const owners = sharedTable<InstalledProtocol, ModuleSupervisor | null>('protocolOwners')
 
 /** Two links that each install their own definition: the second would silently take all packets. */
-function refuseRival(former: InstalledProtocol, definition: Definition, by: ModuleSupervisor | null): void {
+function refuseConflict(
+  former: InstalledProtocol,
+  definition: Definition,
+  by: ModuleSupervisor | null,
+): void {
   const owner = owners.get(former)
   if (!owner || by === null || !isRival(owner, by)) return
   const hint = 'define it once for all links, or give the driver a "tunnel", which links can share'
@@ -221,7 +225,7 @@ function install(
   const { installed } = host
   const former = installed.get(name)
   const owner = runtime.arena.running as ModuleSupervisor | null
-  if (former !== undefined) refuseRival(former, definition, owner)
+  if (former !== undefined) refuseConflict(former, definition, owner)
   checkInstall(runtime, definition)
   const replaced = placeOf(host, kind, definition)
   if (replaced === 'unused') return reportUnused(runtime, host.replace, definition)
@@ -244,7 +248,7 @@ function install(
     const taken = 'ip' in over ? `IP protocol ${over.ip}` : `UDP port ${over.udp}`
     throw new StackError(
       'ERR_ADDR_IN_USE',
-      withPlace(`${name}: ${taken} is taken`, placeIn(definition, null)),
+      withLocation(`${name}: ${taken} is taken`, locationIn(definition, null)),
       {
         cause,
         hint: 'change its "over"',

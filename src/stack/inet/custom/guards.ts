@@ -3,7 +3,7 @@
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { placeIn, resultError, thrownMessage, withPlace } from '../../base/user-code.ts'
+import { locationIn, resultError, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { misuse, shown } from '../../checks/calls/misuse.ts'
 import { recordFailure, traceOf } from '../../checks/code-failure.ts'
 import { HookRunner } from '../../checks/runner.ts'
@@ -26,14 +26,14 @@ export function protocolFault(
   isRunning = true,
 ): StackError {
   const { name: module, over } = definition
-  const [reason, place] = [thrownMessage(cause), placeIn(definition, cause)]
+  const [reason, place] = [thrownMessage(cause), locationIn(definition, cause)]
   const fault = { kind, module, stream: 'ip' in over ? 'ip' : 'udp', reason, place }
   recordFailure(
     runtime,
     { ...fault, source: isRunning ? definition : null },
     `${module} threw: ${traceOf(cause)}`,
   )
-  return new StackError('ERR_MODULE_FAULT', withPlace(`${module} failed: ${reason}`, place), { cause })
+  return new StackError('ERR_MODULE_FAULT', withLocation(`${module} failed: ${reason}`, place), { cause })
 }
 
 /** @param onFault - gets the error for the program, once the failure is recorded */

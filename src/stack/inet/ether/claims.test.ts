@@ -14,19 +14,19 @@ let claims: Claims
 beforeEach(() => {
   now = 0
   log = []
-  const say =
+  const report =
     (what: string) =>
     (address: typeof OURS4): void =>
       void log.push(`${what} ${formatAddress(address)}`)
   claims = new Claims(
     {
-      probe: say('probe'),
-      announce: say('announce'),
+      probe: report('probe'),
+      announce: report('announce'),
       lost: address => {
-        say('lost')(address)
+        report('lost')(address)
         claims.remove(address)
       },
-      defended: say('defended'),
+      defended: report('defended'),
       schedule: () => {},
     },
     new Prng(1),

@@ -11,7 +11,7 @@ export type ClaimPhase = 'probing' | 'announcing' | 'held'
 /** An address of ours on the link. */
 export interface AddressClaim {
   readonly address: IpAddress
-  readonly manner: ClaimManner
+  readonly manner: ClaimMode
   phase: ClaimPhase
   /** Probes or announcements sent in this phase. */
   sent: number
@@ -32,7 +32,7 @@ export interface AddressClaim {
  * another host at this address would keep sending to that host until probing ends.
  * `known`: the neighbours were configured with the address, so it is neither probed nor announced.
  */
-export type ClaimManner = 'usual' | 'eager' | 'taken' | 'shared' | 'known'
+export type ClaimMode = 'usual' | 'eager' | 'taken' | 'shared' | 'known'
 
 /** Services that {@link Claims} needs from its link. */
 export interface ClaimHost {
@@ -84,7 +84,7 @@ export class Claims {
     return this.list
   }
 
-  add(address: IpAddress, now: number, manner: ClaimManner = 'usual'): void {
+  add(address: IpAddress, now: number, manner: ClaimMode = 'usual'): void {
     const first = this.firstStep(manner, now)
     this.list.push({ address, manner, sentAt: -1, defended: -1, ...first })
     if (first.due >= 0) this.host.schedule(first.due)
@@ -99,13 +99,13 @@ export class Claims {
     }
   }
 
-  private firstStep(manner: ClaimManner, at: number): Pick<AddressClaim, 'phase' | 'sent' | 'due' | 'eager'> {
-    if (manner === 'known') return { phase: 'held', sent: 0, due: -1, eager: null }
+  private firstStep(mode: ClaimMode, at: number): Pick<AddressClaim, 'phase' | 'sent' | 'due' | 'eager'> {
+    if (mode === 'known') return { phase: 'held', sent: 0, due: -1, eager: null }
     return {
-      phase: manner === 'taken' || manner === 'shared' ? 'announcing' : 'probing',
+      phase: mode === 'taken' || mode === 'shared' ? 'announcing' : 'probing',
       sent: 0,
-      due: manner === 'usual' ? at + this.random.below(PROBE_WAIT) : at,
-      eager: manner === 'eager' ? 'asks' : null,
+      due: mode === 'usual' ? at + this.random.below(PROBE_WAIT) : at,
+      eager: mode === 'eager' ? 'asks' : null,
     }
   }
 

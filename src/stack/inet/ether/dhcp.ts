@@ -34,14 +34,14 @@ import {
 import { checkUdp, emitUdp, udpChecksum, udpLength } from '../wire/udp.ts'
 import { DhcpClient, type DhcpHost, type DhcpState } from './dhcp-client.ts'
 import type { Ether } from './ether.ts'
-import type { AddressGiver, DhcpLeaseStore } from './link-configurer.ts'
+import type { AddressSource, DhcpLeaseStore } from './link-configurer.ts'
 import { packetOutput } from './output.ts'
 
 const HOP_LIMIT = 64
 /** Room for a message with every option that we send. */
 const MESSAGE_BYTES = 576
 
-export class Dhcp implements DhcpHost, AddressGiver {
+export class Dhcp implements DhcpHost, AddressSource {
   store: DhcpLeaseStore | null = null
   private readonly ether: Ether
   private readonly client: DhcpClient
@@ -101,11 +101,11 @@ export class Dhcp implements DhcpHost, AddressGiver {
   }
 
   refused(server: number, address: number, isHeeded: boolean): void {
-    const who = server === 0 ? 'a DHCP server' : `the DHCP server ${formatV4Word(server)}`
+    const subject = server === 0 ? 'a DHCP server' : `the DHCP server ${formatV4Word(server)}`
     const next = isHeeded
       ? "if this goes on, see that server's log"
       : 'the node waits for the server that gave it'
-    this.log('warn', 'ether.dhcp-refused', `${who} refuses the address ${formatV4Word(address)}; ${next}`)
+    this.log('warn', 'ether.dhcp-refused', `${subject} refuses the address ${formatV4Word(address)}; ${next}`)
   }
 
   /** Called when the client looks for any server. If it still has a lease, its requests for that went unanswered. */

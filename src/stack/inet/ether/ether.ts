@@ -28,12 +28,12 @@ import { addAddress, clearPathMtu, removeAddress } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { selectSource } from '../ip/routing/source-selection.ts'
 import { sendArpRequest } from './arp-send.ts'
-import { type ClaimHost, type ClaimManner, Claims } from './claims.ts'
+import { type ClaimHost, type ClaimMode, Claims } from './claims.ts'
 import { DeadGateways } from './dead-gateways.ts'
 import { FrameLink } from './frame-link.ts'
 import { LinkGroups } from './groups.ts'
 import { linkLocalOf } from './interface-identifier.ts'
-import type { AddressGiver, Learned, NameServers } from './link-configurer.ts'
+import type { AddressSource, Learned, NameServers } from './link-configurer.ts'
 import { LostAddresses } from './lost-addresses.ts'
 import { markReleased } from './marks.ts'
 import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
@@ -65,7 +65,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   /** Null unless the link accepts router advertisements. */
   slaac: Routers | null = null
   /** The DHCP client. Null unless DHCP is enabled. */
-  dhcp: AddressGiver | null = null
+  dhcp: AddressSource | null = null
   /** Null unless the link has one of these two. */
   learned: Learned | null = null
   /** Called for each answer of a neighbour, and for each new hardware address. */
@@ -126,7 +126,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   attach(link: IpInterface): void {
     if (this.link === link) return
     this.link = link
-    link.keeper = this
+    link.announcer = this
     const own = this.ip.addresses.all.filter(each => each.interface === link)
     this.startsKnown = this.isKnown
     for (const { prefix, role } of own)
@@ -183,7 +183,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.slaac?.clear()
     this.dhcp?.clear()
     this.learned?.update()
-    if (link !== null) link.keeper = null
+    if (link !== null) link.announcer = null
     if (link !== null && linkLocal !== null) removeAddress(this.ip, link.name, linkLocal)
     this.detached()
     this.ip.runtime.timers.cancel(this.timer)
@@ -215,7 +215,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.groups.followAddresses(this.startsKnown)
   }
 
-  private manner(): ClaimManner {
+  private manner(): ClaimMode {
     if (this.startsKnown) return this.isEager ? 'taken' : 'known'
     return this.isEager ? 'eager' : 'usual'
   }

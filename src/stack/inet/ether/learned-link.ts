@@ -63,9 +63,9 @@ export class LearnedLink implements Learned {
     this.applied = text
     this.faults = new Set()
     this.names = wanted.names
-    const place = JSON.stringify([wanted.addresses, wanted.names, wanted.routes.map(keyOf).sort()])
-    if (place !== this.network) noteNetworkChange(ip.runtime)
-    this.network = place
+    const key = JSON.stringify([wanted.addresses, wanted.names, wanted.routes.map(keyOf).sort()])
+    if (key !== this.network) noteNetworkChange(ip.runtime)
+    this.network = key
     link.advertise(wanted.advertised)
     this.setAddresses(link, wanted.addresses, lease, why)
     this.setRoutes(link, wanted.routes)

@@ -30,7 +30,7 @@ export interface DhcpLeaseStore {
 }
 
 /** A link's DHCP client. */
-export interface AddressGiver {
+export interface AddressSource {
   /** Set it before the link is below IP. */
   store: DhcpLeaseStore | null
   /** A state of RFC 2131 §4.4, such as `bound`. */

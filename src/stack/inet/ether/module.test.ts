@@ -358,8 +358,8 @@ describe('ether: own addresses', () => {
       NDP_OVERRIDE,
     ])
     expect(eth0()).toHaveLength(3)
-    const told = f.test.events.filter(({ name }) => name === 'ether.conflict').map(({ text }) => text)
-    expect(told).toEqual([
+    const reported = f.test.events.filter(({ name }) => name === 'ether.conflict').map(({ text }) => text)
+    expect(reported).toEqual([
       expect.stringContaining('claims 192.0.2.2, an address of this node'),
       expect.stringContaining('claims 2001:db8::2, an address of this node'),
     ])

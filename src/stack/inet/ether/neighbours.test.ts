@@ -15,16 +15,16 @@ let table: Neighbours
 beforeEach(() => {
   now = 0
   log = []
-  const say =
+  const report =
     (what: string) =>
     (entry: number): void =>
       void log.push(`${what} ${entry}`)
   table = new Neighbours(
     {
       solicit: (entry, wasKnown) => log.push(`${wasKnown ? 'ask' : 'ask all for'} ${entry}`),
-      resolved: say('resolved'),
-      unresolved: say('unresolved'),
-      evicted: say('evicted'),
+      resolved: report('resolved'),
+      unresolved: report('unresolved'),
+      evicted: report('evicted'),
       answered: () => {},
       noteReachable: () => {},
       schedule: () => {},

@@ -24,13 +24,13 @@ beforeEach(() => {
 afterEach(() => node.finish())
 
 /** The routers advertise once, and are silent afterwards. */
-function tell(...routers: PlayedLan['routers']): void {
+function notify(...routers: PlayedLan['routers']): void {
   lan.routers = routers
   node.advertise()
   lan.routers = []
   node.pass(0.01)
 }
-const tellPrefixes = (...prefixes: PlayedPrefix[]): void => tell({ id: 1, prefixes })
+const tellPrefixes = (...prefixes: PlayedPrefix[]): void => notify({ id: 1, prefixes })
 const addresses = (): string[] => node.view(6).addresses.filter(text => text.startsWith('2001:'))
 const routes = (start: string): string[] => node.view(6).routes.filter(text => text.startsWith(start))
 const own = (id: number, length = 64): string => `2001:db8:${id}::ff:fe00:2/${length}`
@@ -57,14 +57,14 @@ describe('ether/routers', () => {
   })
 
   it('RFC 4861 §6.3.4: a default router lasts as long as it says', () => {
-    tell({ id: 1, prefixes: [], lifetime: 30 })
+    notify({ id: 1, prefixes: [], lifetime: 30 })
     node.pass(20)
-    tell({ id: 1, prefixes: [], lifetime: 30 })
+    notify({ id: 1, prefixes: [], lifetime: 30 })
     node.pass(28)
     expect(routes('::/0')).toHaveLength(1)
     expect(routes('::/0')).toHaveLength(0)
     tellPrefixes()
-    tell({ id: 1, prefixes: [], lifetime: 0 })
+    notify({ id: 1, prefixes: [], lifetime: 0 })
     expect(routes('::/0')).toHaveLength(0)
     expect(node.test.events.filter(({ name }) => name === 'ether.router')).toHaveLength(2)
   })
@@ -165,7 +165,7 @@ describe('ether/routers', () => {
   })
 
   it('RFC 8106 §5: names last for their lifetime, and of too many those that last longest stay', () => {
-    for (let names = 10; names < 30; names++) tell({ id: 1, prefixes: [], names })
+    for (let names = 10; names < 30; names++) notify({ id: 1, prefixes: [], names })
     expect(node.view(6).servers).toEqual(Array.from({ length: 8 }, (_, i) => `fd02::${22 + i}`))
     expect(node.view(6).search).toHaveLength(8)
     node.pass(LIFETIME)
@@ -173,7 +173,7 @@ describe('ether/routers', () => {
   })
 
   it('remembers a bounded number of routers and prefixes, and finds room for those of a new network', () => {
-    for (let id = 1; id < 3 * PREFIXES_MAX; id++) tell({ id, prefixes: [{ id }] })
+    for (let id = 1; id < 3 * PREFIXES_MAX; id++) notify({ id, prefixes: [{ id }] })
     expect([routes('::/0').length, addresses().length]).toEqual([ROUTERS_MAX, PREFIXES_MAX])
     node.plug({ id: 2, routers: [{ id: 99, prefixes: [{ id: 99 }] }] })
     node.pass(2)
@@ -183,7 +183,7 @@ describe('ether/routers', () => {
 
 describe('ether: the carrier is back', () => {
   beforeEach(() => {
-    tell({ id: 1, prefixes: [{ id: 1 }] }, { id: 2, prefixes: [{ id: 2 }], preference: 1 })
+    notify({ id: 1, prefixes: [{ id: 1 }] }, { id: 2, prefixes: [{ id: 2 }], preference: 1 })
     node.pass(30)
     node.sent.clear()
   })

@@ -43,7 +43,7 @@ export class FollowerEther extends Ether {
 
   override attach(link: IpInterface): void {
     this.link = link
-    link.keeper = this
+    link.announcer = this
   }
 
   override nameServers(): NameServers {

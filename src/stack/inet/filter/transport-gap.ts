@@ -183,13 +183,13 @@ class FlowCheck {
 
   /** A rule that bans a source needs no verdict of its own. `cause`: the last rule on the way that is not for both. */
   private *additionsIn(
-    place: PlacedChain,
+    placedChain: PlacedChain,
     side: 'tcp' | 'own',
     before: readonly string[] = [],
     earlier?: ReadRule,
   ): Generator<RuleOutcome & { readonly cause: ReadRule | undefined }> {
-    const { table } = place
-    for (const read of this.rulesOf(place))
+    const { table } = placedChain
+    for (const read of this.rulesOf(placedChain))
       for (const outcome of read[side]) {
         const { verdict } = outcome
         const conditions = [...before, ...outcome.conditions]
@@ -224,13 +224,13 @@ class FlowCheck {
 
   /** @param before - the way to this chain, unless it is a base chain */
   private *waysFrom(
-    place: PlacedChain,
+    placedChain: PlacedChain,
     before?: Pick<TcpWay, 'conditions' | 'onlyTcp' | 'rules'>,
   ): Generator<TcpWay> {
-    const { table, chain } = place
+    const { table, chain } = placedChain
     const { positions } = this
     let mayHaveLeft = false
-    for (const read of this.rulesOf(place)) {
+    for (const read of this.rulesOf(placedChain)) {
       if (this.exit === undefined && !positions.has(read)) positions.set(read, positions.size)
       for (const outcome of read.tcp) {
         const { verdict } = outcome
@@ -253,9 +253,9 @@ class FlowCheck {
   }
 
   /** @param way - the way on which TCP is dropped in this base chain, if it is this one */
-  private fateIn(place: PlacedChain, conditions: readonly string[], way: TcpWay | null): Fate {
+  private fateIn(placedChain: PlacedChain, conditions: readonly string[], way: TcpWay | null): Fate {
     let mayLeave = false
-    for (const read of this.rulesOf(place)) {
+    for (const read of this.rulesOf(placedChain)) {
       // TCP has got past this rule, and the transport does so too.
       const isPassed =
         way !== null &&
@@ -267,8 +267,8 @@ class FlowCheck {
           this.detour ??= read
         const isCertain = own.every(one => conditions.includes(one))
         const target = 'chain' in verdict && {
-          table: place.table,
-          chain: place.table.chains.get(verdict.chain)!,
+          table: placedChain.table,
+          chain: placedChain.table.chains.get(verdict.chain)!,
           via: read,
         }
         let fate: Fate | null = target ? this.fateIn(target, [...conditions, ...own], way) : null

@@ -79,8 +79,8 @@ export class RateLimit {
     const { perSecond, burst, perDestinationPerSecond, perDestinationBurst } = this.limits
     const hash = Math.imul(destination ^ this.seed, 0x9e3779b1)
     const group = (hash ^ (hash >>> 15)) & (BUCKETS - 1)
-    this.look(group, perDestinationPerSecond, perDestinationBurst, now)
-    this.look(BUCKETS, perSecond, burst, now)
+    this.poll(group, perDestinationPerSecond, perDestinationBurst, now)
+    this.poll(BUCKETS, perSecond, burst, now)
     if (this.tokens[group]! < 1 || this.tokens[BUCKETS]! < 1) return false
     this.tokens[group]!--
     // Randomize the cost of each error: a measurable shared limit reveals which ports are open (CVE-2020-25705).
@@ -90,13 +90,13 @@ export class RateLimit {
 
   /** Whether an error "too big" may leave although {@link allow} has refused it, and if so counts it. @internal */
   allowTooBig(now: Instant): boolean {
-    this.look(TOO_BIG, TOO_BIG_PER_SECOND, TOO_BIG_BURST, now)
+    this.poll(TOO_BIG, TOO_BIG_PER_SECOND, TOO_BIG_BURST, now)
     if (!this.isDefault || this.tokens[TOO_BIG]! < 1) return false
     this.tokens[TOO_BIG]!--
     return true
   }
 
-  private look(bucket: number, perSecond: number, burst: number, now: Instant): void {
+  private poll(bucket: number, perSecond: number, burst: number, now: Instant): void {
     const gained = ((now - this.looked[bucket]!) * perSecond) / SECOND_US
     this.tokens[bucket] = Math.min(burst, this.tokens[bucket]! + gained)
     this.looked[bucket] = now

@@ -48,8 +48,8 @@ const routeTexts = (): string[] =>
 describe('ip/control', () => {
   it('tells everything as JSON', () => {
     fixture.upper(17)
-    const told = JSON.parse(JSON.stringify(describeIp(fixture.ip)))
-    expect(told.interfaces).toEqual([
+    const reported = JSON.parse(JSON.stringify(describeIp(fixture.ip)))
+    expect(reported.interfaces).toEqual([
       {
         name: 'lo',
         index: 1,
@@ -73,7 +73,7 @@ describe('ip/control', () => {
         packetsOut: 0,
       },
     ])
-    expect(told.protocols).toEqual([17])
+    expect(reported.protocols).toEqual([17])
     expect(routeTexts()).toEqual([
       '::1/128 lo 0',
       'fd00::/32 tun0 0',
@@ -323,12 +323,12 @@ describe('ip/control', () => {
     it('what a link tells is taken at once; a configured MTU is a ceiling', () => {
       const link = new TestLink(fixture.test.runtime, { mtu: 9_000, capabilities: LINK_CSUM })
       fixture.control.link(link.stream, { name: 'tun1', mtu: 4_000 })
-      const told = (): unknown => description().interfaces.find(({ name }) => name === 'tun1')
-      expect(told()).toMatchObject({ mtu: 4_000, capabilities: ['csum'], up: true })
+      const reported = (): unknown => description().interfaces.find(({ name }) => name === 'tun1')
+      expect(reported()).toMatchObject({ mtu: 4_000, capabilities: ['csum'], up: true })
       link.change({ mtu: 1_300, capabilities: 0 })
-      expect(told()).toMatchObject({ mtu: 1_300, capabilities: [] })
+      expect(reported()).toMatchObject({ mtu: 1_300, capabilities: [] })
       link.change({ mtu: 5 })
-      expect(told()).toMatchObject({ mtu: 68 })
+      expect(reported()).toMatchObject({ mtu: 68 })
     })
 
     it('a link that fails or is gone takes its routes out of use, and says so', () => {

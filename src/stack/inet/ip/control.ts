@@ -91,7 +91,7 @@ export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): IpInte
 /** Removes an interface, with its addresses and routes, before its stream is unlinked. */
 export function detachInterface(ip: Ip, gone: IpInterface): void {
   gone.up = false
-  gone.keeper?.detached()
+  gone.announcer?.detached()
   unlinkZone(gone.zone)
   ip.addresses.removeAll(gone)
   ip.groups.removeLink(gone.index)
@@ -111,7 +111,7 @@ export function linkChanged(ip: Ip, link: IpInterface, what: string): void {
 
 function assignAddress(ip: Ip, owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): void {
   ip.addresses.add(owner, prefix, role)
-  if (role !== 'silent') owner.keeper?.addressAdded(prefix.address, role === 'virtual')
+  if (role !== 'silent') owner.announcer?.addressAdded(prefix.address, role === 'virtual')
   connectSubnet(ip, owner, prefix)
 }
 
@@ -148,7 +148,7 @@ export function removeAddress(ip: Ip, interfaceName: string, text: string): void
   const owner = findInterface(ip, interfaceName)
   const removed = ip.addresses.remove(owner, readPrefix(text).address)
   if (removed === null) throw new StackError('ERR_NOT_FOUND', `${interfaceName} has no address ${text}`)
-  if (removed.role !== 'silent') owner.keeper?.addressRemoved(removed.prefix.address)
+  if (removed.role !== 'silent') owner.announcer?.addressRemoved(removed.prefix.address)
   disconnectSubnet(ip, owner, network(removed.prefix))
 }
 
@@ -157,7 +157,7 @@ export function resizeSubnet(ip: Ip, owner: IpInterface, prefix: Prefix): void {
   const before = ip.addresses.resize(owner, prefix)
   disconnectSubnet(ip, owner, network(before))
   connectSubnet(ip, owner, prefix)
-  owner.keeper?.anycastChanged()
+  owner.announcer?.anycastChanged()
 }
 
 function disconnectSubnet(ip: Ip, owner: IpInterface, subnet: Prefix): void {
@@ -248,7 +248,7 @@ export function setForwarding(ip: Ip, on: boolean): void {
   ip.forwarding = on
   // Only a router has anycast addresses.
   ip.destinations.invalidate()
-  for (const link of ip.interfaces) link?.keeper?.anycastChanged()
+  for (const link of ip.interfaces) link?.announcer?.anycastChanged()
 }
 
 /** Sets the default TTL and hop limit, 1 to 255. */
@@ -333,9 +333,9 @@ function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
 export function linkAddresses(ip: Ip): LinkAddresses[] {
   return ip.interfaces.flatMap(link => {
     if (!link?.up) return []
-    const { index, keeper, loopback, name } = link
+    const { index, announcer, loopback, name } = link
     const own = ip.addresses.all.filter(each => each.interface === link)
-    const mac = keeper === null ? null : formatMac(keeper.mac.high, keeper.mac.low)
+    const mac = announcer === null ? null : formatMac(announcer.mac.high, announcer.mac.low)
     return [{ name, index, isLoopback: loopback, mac, addresses: own.map(each => formatPrefix(each.prefix)) }]
   })
 }

@@ -97,8 +97,8 @@ export class StraightPath {
     mp.rptr -= IPV4_HEADER_SIZE
     mp.csumStart = IPV4_HEADER_SIZE
     const size = IPV4_HEADER_SIZE + length
-    const life = hopLimit & 0xff || ip.hopLimit
-    emitIpv4(arena.bytes, mp.rptr, trafficClass & 0xff, size, id, IPV4_DF, life, protocol, local, remote)
+    const ttl = hopLimit & 0xff || ip.hopLimit
+    emitIpv4(arena.bytes, mp.rptr, trafficClass & 0xff, size, id, IPV4_DF, ttl, protocol, local, remote)
     if (ip.filter === null || ip.filter.output(mp, size, out)) transmitWithRoom(ip, out, mp, 4, size, mtu)
   }
 }

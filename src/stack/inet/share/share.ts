@@ -251,7 +251,7 @@ export class StackShare implements Sharing {
     const { words } = ring
     const kind = words[at + record.KIND]
     const link = ip.interfaces[words[at + record.LINK]!] ?? null
-    const ether = link?.keeper instanceof Ether ? link.keeper : null
+    const ether = link?.announcer instanceof Ether ? link.announcer : null
     const needsEther = kind !== record.PACKET && kind !== record.DATAGRAM
     if (kind === record.UNJUDGED) return this.offer(ring, at)
     if (link === null || link.zone !== words[at + record.ZONE] || (needsEther && ether === null)) {

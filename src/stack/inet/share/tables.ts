@@ -84,11 +84,11 @@ export class StackTables {
       networkChanges: networkChanges(this.ip.runtime),
       links: interfaces
         .filter(link => link !== null)
-        .map(({ name, mtu, advertised, keeper }) => ({
+        .map(({ name, mtu, advertised, announcer }) => ({
           name,
           mtu,
           advertised,
-          names: keeper instanceof Ether ? keeper.nameServers() : null,
+          names: announcer instanceof Ether ? announcer.nameServers() : null,
         })),
     }
   }
@@ -112,7 +112,7 @@ export class StackTables {
       const link = links.get(name)
       link?.learn(mtu, link.capabilities, link.up)
       link?.advertise(advertised)
-      if (names !== null && link?.keeper instanceof FollowerEther) link.keeper.names = names
+      if (names !== null && link?.announcer instanceof FollowerEther) link.announcer.names = names
     }
     noteNetworkChange(this.ip.runtime, first.networkChanges)
     destinations.invalidate()

@@ -4,7 +4,7 @@ import type { ConnectionSettings } from '../../transport/settings.ts'
 import { CLOSED, isSynchronized } from '../../transport/states.ts'
 import { changeControl } from './congestion/controller.ts'
 import { armKeepAlive, updateSendMss } from './open/start.ts'
-import { withinPatience } from './recover/user-timeout.ts'
+import { withinUserTimeout } from './recover/user-timeout.ts'
 import { uncorkOnce } from './send/cork.ts'
 import type { TcpTransport } from './stream/transport.ts'
 import { clearTimer, setTimer } from './tables/deadlines.ts'
@@ -41,5 +41,5 @@ export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown
 function userTimeoutChanged(tcp: Tcp, tcb: Tcb): void {
   const bit = tcb.timers & (T_RETRANSMIT | T_LOSS | T_PERSIST)
   if (bit === 0) return
-  setTimer(tcp, tcb, bit, (tcp.nowMs + withinPatience(tcp, tcb, (tcb.retransmitAt - tcp.nowMs) | 0)) | 0)
+  setTimer(tcp, tcb, bit, (tcp.nowMs + withinUserTimeout(tcp, tcb, (tcb.retransmitAt - tcp.nowMs) | 0)) | 0)
 }

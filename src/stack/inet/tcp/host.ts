@@ -60,8 +60,8 @@ export interface TcpHost {
   unreadHeld(tcb: Tcb): number
 
   readonly paths: Paths
-  /** A congestion control has failed on one connection. @param place - its file and line, if they are known */
-  controlFailed?(name: string, reason: string, place: string | null): void
+  /** A congestion control has failed on one connection. @param location - its file and line, if they are known */
+  controlFailed?(name: string, reason: string, location: string | null): void
   /**
    * A connection sends data without ECN, although its congestion control needs it.
    * @param hasGivenUp - its SYN with ECN timed out, or its client requested ECN in another SYN

@@ -212,8 +212,8 @@ describe('tcp/options: writing', () => {
         const size = writeSynOptions(bytes, 9, { options, mss, tsValue: ts?.[0] ?? 0, tsEcho: ts?.[1] ?? 0 })
         expect(size % 4).toBe(0)
         expect(size).toBeLessThanOrEqual(20)
-        const said = read([...bytes.subarray(9, 9 + size)], SYN)
-        expect(said).toMatchObject({
+        const output = read([...bytes.subarray(9, 9 + size)], SYN)
+        expect(output).toMatchObject({
           mss,
           windowScale: scale,
           sackPermitted: sack,
@@ -256,9 +256,9 @@ describe('tcp/options: writing', () => {
         expect(size % 4).toBe(0)
         expect(size).toBeLessThanOrEqual(OPTIONS_MAX)
         const blocks = Math.min(count, ts === null ? 4 : 3)
-        const said = read([...bytes.subarray(9, 9 + size)])
-        expect(said).toMatchObject({ timestamps: ts, sack: sack.slice(0, 2 * blocks) })
-        expect(said.counted['option-malformed']).toBeUndefined()
+        const output = read([...bytes.subarray(9, 9 + size)])
+        expect(output).toMatchObject({ timestamps: ts, sack: sack.slice(0, 2 * blocks) })
+        expect(output.counted['option-malformed']).toBeUndefined()
         expect(bytes.subarray(0, 9).every(byte => byte === 0xa5)).toBe(true)
         expect(bytes.subarray(9 + size).every(byte => byte === 0xa5)).toBe(true)
       }),

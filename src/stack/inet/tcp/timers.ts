@@ -6,12 +6,12 @@ import { finish } from './close/close.ts'
 import { failConnection } from './host.ts'
 import { halfOpenTimer } from './open/handshake.ts'
 import { delayedAckFired } from './receive/ack-policy.ts'
-import { expireIntakes, nextLook } from './receive/intake-turns.ts'
+import { expireIntakes, nextScan } from './receive/intake-turns.ts'
 import { windowOpened } from './receive/receive.ts'
 import { capAges } from './recover/old-marks.ts'
 import { reorderTimerFired, retransmitTimerFired } from './recover/retransmit-timer.ts'
 import { sendProbe } from './recover/tail-loss.ts'
-import { isPatienceOver } from './recover/user-timeout.ts'
+import { isUserTimeoutOver } from './recover/user-timeout.ts'
 import { emitSegment, emitTcbReset } from './send/emit.ts'
 import { releaseFlight } from './send/flight-pool.ts'
 import { onPersist } from './send/persist.ts'
@@ -57,7 +57,7 @@ const onHalfOpen = (index: number): void => halfOpenTimer(turning!, index)
 /** When {@link expire} is to be called next, int32 ms on the clock of `Tcp.nowMs`; null: nothing waits. May be early, never late. */
 export function pollAt(tcp: Tcp): number | null {
   const records = earlier(tcp.halfOpen.pollAt(), tcp.timeWait.pollAt())
-  return earlier(earlier(tcp.wheel.pollAt(), nextLook(tcp)), records)
+  return earlier(earlier(tcp.wheel.pollAt(), nextScan(tcp)), records)
 }
 
 function earlier(a: number | null, b: number | null): number | null {
@@ -102,7 +102,7 @@ function fireShared(tcp: Tcp, tcb: Tcb, bit: number): void {
   if (bit === T_IDLE) {
     // Release the idle flight record. The path's measurements stay in the control block (RFC 7661).
     if (flight !== null && flight.board.count === 0 && flight.queue.bytes === 0) releaseFlight(tcp, tcb)
-  } else if (isPatienceOver(tcp, tcb, bit)) {
+  } else if (isUserTimeoutOver(tcp, tcb, bit)) {
     if (tcb.state >= ESTABLISHED) emitTcbReset(tcp, tcb)
     finish(tcp, tcb, 'timed-out')
   } else if (bit === T_PERSIST) onPersist(tcp, tcb)

@@ -86,10 +86,10 @@ export class SharedClaim {
     const peer = this.find(...remote.words)
     if (peer === null) return
     const isAlike = peer.key.at === key.at && peer.key.bytes === key.bytes
-    const rival = isAlike ? peer.users.get(key.value | 0) : [...peer.users.values()][0]
-    if (rival !== undefined) {
+    const conflict = isAlike ? peer.users.get(key.value | 0) : [...peer.users.values()][0]
+    if (conflict !== undefined) {
       const which = isAlike && key.bytes > 0 ? ` with the key ${key.value}` : ''
-      const text = `${rival.user.stream.name} takes the packets from ${formatAddress(remote)} to ${this.text}${which} already`
+      const text = `${conflict.user.stream.name} takes the packets from ${formatAddress(remote)} to ${this.text}${which} already`
       const hint = 'tunnels to one address need different keys, of the same place and size'
       throw new StackError('ERR_ADDR_IN_USE', text, { hint })
     }

@@ -110,10 +110,10 @@ export class TunnelPath implements OuterPath {
     stream.onReadable = () => {
       for (let mp = getq(stream.top); mp !== null; mp = getq(stream.top)) freemsg(mp)
     }
-    this.lookSoon()
+    this.checkSoon()
   }
 
-  lookSoon(): void {
+  checkSoon(): void {
     const { timers, clock } = this.owner.ip.runtime
     timers.arm(this.timer, clock.now())
   }
@@ -122,11 +122,11 @@ export class TunnelPath implements OuterPath {
   arrived(local: number): void {
     const { words } = this.owner.ip
     if (this.source.heardAt(words[local]!, words[local + 1]!, words[local + 2]!, words[local + 3]!))
-      this.lookSoon()
+      this.checkSoon()
   }
 
   /** Looks at once, if a look is due. @returns whether it was */
-  lookNow(): boolean {
+  checkNow(): boolean {
     const { timers, clock } = this.owner.ip.runtime
     if (!this.timer.armed || this.timer.at > clock.now()) return false
     timers.cancel(this.timer)

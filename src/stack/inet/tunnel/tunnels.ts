@@ -37,11 +37,11 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
     this.ip = ip
     this.guard = new LoopGuard(ip)
     ip.guard = this
-    const lookSoon = (): void => {
-      for (const path of this.paths.values()) path.lookSoon()
+    const checkSoon = (): void => {
+      for (const path of this.paths.values()) path.checkSoon()
     }
-    ip.destinations.watchers.push(lookSoon, () => this.guard.forget())
-    ip.destinations.onLowerMtu = lookSoon
+    ip.destinations.watchers.push(checkSoon, () => this.guard.forget())
+    ip.destinations.onLowerMtu = checkSoon
   }
 
   get narrowed(): Set<Stream> {
@@ -82,7 +82,7 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
   settle(): void {
     // A tunnel that comes up may be the way of another.
     for (let round = 0; round <= this.paths.size; round++)
-      if ([...this.paths.values()].filter(path => path.lookNow()).length === 0) return
+      if ([...this.paths.values()].filter(path => path.checkNow()).length === 0) return
   }
 
   remove(path: TunnelPath): void {

@@ -52,13 +52,13 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     throw new StackError('ERR_NO_BUFFERS', `bind: ${ENDPOINTS_MAX} endpoints are bound`)
   // Drop a group's zone: the membership, not the binding, selects the link.
   e.setLocal(isMulticast(local) ? rezoned(local, null) : local)
-  const rival = port === 0 ? null : udp.demux.rivalOf(e, port)
-  if (rival !== null) {
+  const conflict = port === 0 ? null : udp.demux.conflictOf(e, port)
+  if (conflict !== null) {
     clearLocal(e)
-    const who = `${e.q.stream.name} wants it, and ${rival.holder?.() ?? rival.q.stream.name} has it`
+    const subject = `${e.q.stream.name} wants it, and ${conflict.holder?.() ?? conflict.q.stream.name} has it`
     throw new StackError(
       'ERR_ADDR_IN_USE',
-      `bind: another endpoint has ${formatAddress(local)} port ${port}: ${who}`,
+      `bind: another endpoint has ${formatAddress(local)} port ${port}: ${subject}`,
     )
   }
   const kernel = kernelPortsOf(udp)

@@ -133,10 +133,10 @@ export class Demux {
 
   /** Whether `e`, bound to `port`, would conflict with another endpoint. */
   conflicts(e: UdpState, port: number): boolean {
-    return this.rivalOf(e, port) !== null
+    return this.conflictOf(e, port) !== null
   }
 
-  rivalOf(e: UdpState, port: number): UdpState | null {
+  conflictOf(e: UdpState, port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return null
     for (let other = entry.open; other !== null; other = other.nextOnPort) {

@@ -133,8 +133,8 @@ describe('inet/udp/input', () => {
     const t = makeUdpTest()
     const s = t.open({ bind: { port: 7 } })
     const data = pattern(23)
-    for (let place = 0; place <= 31; place++) {
-      for (const places of [[place], [place, place], [place, Math.min(31, place + 1)]]) {
+    for (let position = 0; position <= 31; position++) {
+      for (const places of [[position], [position, position], [position, Math.min(31, position + 1)]]) {
         t.receive({ port: 7, data, shape: bytes => chainOf(t.arena, bytes, places, 40) })
         const mp = s.getmsg()!
         expect(flat(mp.cont!), `split at ${places}`).toEqual(data)
@@ -155,7 +155,7 @@ describe('inet/udp/input', () => {
         fc.integer({ min: 1, max: 255 }),
         (data, places, at, change) => {
           const before = t.counters['checksum-wrong']
-          const fits = places.map(place => Math.min(place, data.length + 8)).sort((a, b) => a - b)
+          const fits = places.map(position => Math.min(position, data.length + 8)).sort((a, b) => a - b)
           t.receive({
             port: 7,
             data,

@@ -338,8 +338,8 @@ describe('inet/udp/control', () => {
     const t = makeUdpTest()
     t.open({ family: 4, bind: { address: '10.0.0.2', port: 7 } })
     t.receive({ port: 7, data: 'x' })
-    const told = t.control.bottom.info.describe!(t.control.bottom.state)
-    expect(JSON.parse(JSON.stringify(told))).toMatchObject({
+    const reported = t.control.bottom.info.describe!(t.control.bottom.state)
+    expect(JSON.parse(JSON.stringify(reported))).toMatchObject({
       linked: true,
       endpoints: [{ local: { address: '10.0.0.2', port: 7 }, remote: null, waitingMessages: 1 }],
     })

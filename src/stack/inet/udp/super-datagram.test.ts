@@ -55,7 +55,7 @@ describe('inet/udp/super-datagram', () => {
   ])('%i bytes of %i each are taken apart for others, without a copy', (total, size) => {
     const data = pattern(total)
     const shapes = [[], [8], [9], [500], [10, 11, 12, 900], [8, 8, 1_008, 2_008]]
-    for (const places of shapes.map(list => list.filter(place => place <= total + 8))) {
+    for (const places of shapes.map(list => list.filter(position => position <= total + 8))) {
       const t = makeUdpTest()
       const s = t.open({ bind: { port: 7 } })
       const shape = (bytes: Uint8Array): Mblk => chainOf(t.arena, bytes, places)

@@ -103,8 +103,8 @@ describe('wire/dhcp', () => {
   it('RFC 3442, RFC 3396: a list of routes replaces the router, also in parts', () => {
     const first = [121, 6, 16, 172, 16, 10, 0, 0]
     const second = [121, 6, 9, 0, 10, 0, 0, 1]
-    const told = readDhcp(reply(...TYPE, ...MASK, 3, 4, 10, 0, 0, 7, ...first, ...second), 0, 600, MAC)
-    expect(told!.routes).toEqual([
+    const reported = readDhcp(reply(...TYPE, ...MASK, 3, 4, 10, 0, 0, 7, ...first, ...second), 0, 600, MAC)
+    expect(reported!.routes).toEqual([
       { destination: word('172.16.0.0'), length: 16, gateway: word('10.0.0.9') },
       { destination: 0, length: 0, gateway: word('10.0.0.1') },
     ])
@@ -123,9 +123,9 @@ describe('wire/dhcp', () => {
   it('RFC 2132: reads all routers and static routes, skips 0.0.0.0, and needs no mask', () => {
     const list = [0, 0, 0, 0, 10, 0, 0, 1, 10, 0, 0, 2]
     const routes = [33, 16, 172, 16, 0, 0, 10, 0, 0, 3, 172, 17, 0, 9, 10, 0, 0, 3]
-    const told = readDhcp(reply(...TYPE, 3, 12, ...list, 6, 12, ...list, ...routes), 0, 600, MAC)!
-    expect([told.prefixLength, told.dns]).toEqual([8, [word('10.0.0.1'), word('10.0.0.2')]])
-    expect(told.routes.map(({ length, gateway }) => `/${length} ${gateway & 255}`)).toEqual([
+    const reported = readDhcp(reply(...TYPE, 3, 12, ...list, 6, 12, ...list, ...routes), 0, 600, MAC)!
+    expect([reported.prefixLength, reported.dns]).toEqual([8, [word('10.0.0.1'), word('10.0.0.2')]])
+    expect(reported.routes.map(({ length, gateway }) => `/${length} ${gateway & 255}`)).toEqual([
       '/0 1',
       '/0 2',
       '/16 3',

@@ -82,12 +82,12 @@ export function emitIpv4(
   destination: number,
 ): void {
   const service = 0x4500 | typeOfService
-  const life = (timeToLive << 8) | protocol
-  const sum = service + total + id + fragment + life + addressSum4(source, destination)
+  const ttlAndProtocol = (timeToLive << 8) | protocol
+  const sum = service + total + id + fragment + ttlAndProtocol + addressSum4(source, destination)
   const view = viewOf(bytes)
   view.setInt32(at, (service << 16) | (total & 0xffff))
   view.setInt32(at + IPV4_IDENTIFICATION, (id << 16) | fragment)
-  view.setInt32(at + TIME_TO_LIVE, (life << 16) | (fold(sum) ^ 0xffff))
+  view.setInt32(at + TIME_TO_LIVE, (ttlAndProtocol << 16) | (fold(sum) ^ 0xffff))
   view.setInt32(at + IPV4_SOURCE, source)
   view.setInt32(at + IPV4_DESTINATION, destination)
 }

@@ -14,7 +14,7 @@ import { M_DATA } from '../../streams/mblk/types.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import { makePrimitive, URGENT_REQ } from '../../transport/primitives.ts'
-import { CreditGiver } from '../credit.ts'
+import { CreditGranter } from '../credit.ts'
 import { SEAL_REQUEST, sealForProgram } from '../node-trust.ts'
 import {
   ABORT,
@@ -44,7 +44,7 @@ import { isNodeRefusal } from './refused-settings.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
 /** Most data that a client may have in flight: its credit, and one message more. */
-const UNDER_WAY_MAX = CREDIT_BYTES + costOf(BODY_BYTES_MAX)
+const IN_FLIGHT_MAX = CREDIT_BYTES + costOf(BODY_BYTES_MAX)
 
 /** One cutter serves all: each message is sent before the next is cut. */
 const cutter = new Cutter(ANY_MEMORY)
@@ -62,7 +62,7 @@ export class IpcConnection implements IpcStream {
   private credit = FIRST_CREDIT_BYTES
   /** Cost of the client's data that TCP has not accepted yet. */
   private underWay = 0
-  private readonly giver: CreditGiver
+  private readonly granter: CreditGranter
   /** Bytes that went to the client. */
   private sent = 0
   /** Data that waits for room in TCP, interleaved in order with SHUTDOWN, URGENT_DATA and CLOSE markers. */
@@ -72,13 +72,13 @@ export class IpcConnection implements IpcStream {
   /** The client has shut down its sending side. */
   private ended = false
   private over = false
-  private saidBroken = false
+  private hasReportedBroken = false
 
   constructor(agent: StreamAgent, id: number, connection: TcpConnection) {
     this.agent = agent
     this.id = id
     this.connection = connection
-    this.giver = new CreditGiver(agent.credits)
+    this.granter = new CreditGranter(agent.credits)
     connection.onConnect = () => this.say(CONNECTED, 0)
     connection.onEnd = () => this.say(END, 0)
     connection.onWritable = () => this.work()
@@ -193,7 +193,7 @@ export class IpcConnection implements IpcStream {
   private data(mp: Mblk): boolean {
     const cost = costOf(messageBytes(mp))
     this.underWay += cost
-    if (this.underWay > UNDER_WAY_MAX || this.left) {
+    if (this.underWay > IN_FLIGHT_MAX || this.left) {
       freemsg(mp)
       return false
     }
@@ -211,7 +211,7 @@ export class IpcConnection implements IpcStream {
     try {
       return this.connection.putmsg(mp)
     } catch {
-      this.sayBroken()
+      this.reportBroken()
       return true
     }
   }
@@ -220,17 +220,17 @@ export class IpcConnection implements IpcStream {
    * Reports a failure early. `onClosed` fires only after all data is read, and a client blocked on writing may never
    * read.
    */
-  private sayBroken(): void {
+  private reportBroken(): void {
     const { reason, error } = this.connection.stream.driverState as ConnectionEnd
-    if (error === null || this.saidBroken) return
-    this.saidBroken = true
+    if (error === null || this.hasReportedBroken) return
+    this.hasReportedBroken = true
     this.say(BROKEN, 0, { reason, error: errorSummary(error) })
   }
 
   private took(cost: number): void {
     this.underWay -= cost
     if (this.left || this.over) return
-    const given = this.giver.took(cost, true)
+    const given = this.granter.took(cost, true)
     if (given > 0) this.say(CREDIT, given)
   }
 
@@ -308,7 +308,7 @@ export class IpcConnection implements IpcStream {
     // Both directions are full. The peer may be blocked writing and never read, so it would miss a reset queued after
     // the data.
     if (!this.ended && !this.left && this.waiting.length > 0 && this.credit <= 0) return this.abort()
-    if (!this.ended && !(departure === 'died' && this.giver.leavesSome(this.underWay))) this.losesData()
+    if (!this.ended && !(departure === 'died' && this.granter.leavesSome(this.underWay))) this.losesData()
     if (this.ended || departure !== 'ended') this.inPlace(CLOSE)
     if (this.over) return
     if (this.left && this.waiting.length > 0 && this.agent.home.linger(this, this.waitingCost)) return
@@ -338,7 +338,7 @@ export class IpcConnection implements IpcStream {
       freemsg(each)
     }
     this.waiting.length = 0
-    this.giver.close()
+    this.granter.close()
     this.agent.forget(this.id, this)
     this.agent.home.lingered(this)
     this.connection.close()

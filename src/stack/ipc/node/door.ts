@@ -26,7 +26,7 @@ interface DoorContext {
 }
 
 export class IpcDoor {
-  private readonly place: DoorContext
+  private readonly context: DoorContext
   private readonly fd: number
   private readonly enter: (fd: number) => void
   private readonly refused: () => void
@@ -44,9 +44,9 @@ export class IpcDoor {
    * @param refused - called for each program that was refused for want of a descriptor
    * @throws StackError `ERR_HOST`
    */
-  constructor(place: DoorContext, fd: number, enter: (fd: number) => void, refused: () => void) {
-    const { shim, arenaId } = place
-    this.place = place
+  constructor(context: DoorContext, fd: number, enter: (fd: number) => void, refused: () => void) {
+    const { shim, arenaId } = context
+    this.context = context
     this.fd = fd
     this.enter = enter
     this.refused = refused
@@ -61,7 +61,7 @@ export class IpcDoor {
 
   private open(): void {
     for (let i = 0; i < BACKLOG && !this.closed; i++) {
-      const fd = this.place.shim.unixAccept(this.fd)
+      const fd = this.context.shim.unixAccept(this.fd)
       if (fd >= 0) this.letIn(fd)
       else if (fd === -ERRNO.EAGAIN) return
       else if (!PASSING.includes(-fd) && !this.turnAway(-fd)) return this.pause()
@@ -72,7 +72,7 @@ export class IpcDoor {
     if (this.isShort) {
       this.isShort = false
       this.reserve ??= openReserve()
-      this.place.runtime.event('info', 'ipc.accepts-again', 'programs can attach again')
+      this.context.runtime.event('info', 'ipc.accepts-again', 'programs can attach again')
     }
     this.failures = 0
     this.enter(fd)
@@ -80,7 +80,7 @@ export class IpcDoor {
 
   /** Refuses a client after accept failed. @returns false if even refusing is impossible */
   private turnAway(errno: number): boolean {
-    const { runtime, shim } = this.place
+    const { runtime, shim } = this.context
     const name = errnoName(errno)
     const isOfDescriptors = errno === ERRNO.EMFILE || errno === ERRNO.ENFILE
     const what = isOfDescriptors ? 'the node has no file descriptor left' : 'the node cannot accept programs'
@@ -95,7 +95,11 @@ export class IpcDoor {
     this.reserve = null
     const fd = shim.unixAccept(this.fd)
     if (fd >= 0) {
-      sayNo(this.place, fd, new StackError('ERR_BUSY', `${what} (${name})`, hint === null ? {} : { hint }))
+      sendRefusal(
+        this.context,
+        fd,
+        new StackError('ERR_BUSY', `${what} (${name})`, hint === null ? {} : { hint }),
+      )
       this.refused()
     }
     this.reserve = openReserve()
@@ -104,7 +108,7 @@ export class IpcDoor {
 
   /** Stops polling: waiting clients stay in the backlog, and the poll would report them again and again. */
   private pause(): void {
-    const { shim } = this.place
+    const { shim } = this.context
     shim.pollStop(this.port)
     const pauseMs = backoff(PAUSE_MS, PAUSE_MS_MAX, this.failures++)
     this.timer = setTimeout(() => {
@@ -118,7 +122,7 @@ export class IpcDoor {
     if (this.closed) return
     this.closed = true
     if (this.timer !== null) clearTimeout(this.timer)
-    this.place.shim.detach(this.port)
+    this.context.shim.detach(this.port)
     if (this.reserve !== null) closeSync(this.reserve)
   }
 }
@@ -133,7 +137,7 @@ function openReserve(): number | null {
 }
 
 /** Sends a refusal without reading the greeting, and closes. @param fd - a connected socket, consumed */
-function sayNo({ shim, arenaId }: DoorContext, fd: number, error: StackError): void {
+function sendRefusal({ shim, arenaId }: DoorContext, fd: number, error: StackError): void {
   const desc = new Int32Array(DESC_WORDS + 3)
   const port = shim.attach(fd, arenaId, desc, new Float64Array(1), () => {})
   if (port < 0) {

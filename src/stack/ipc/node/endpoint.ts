@@ -30,7 +30,7 @@ import {
 import type { IpcStream, StreamAgent } from './stream.ts'
 
 /** Most data that a client may have in flight: its credit, one datagram more, and a last one as it closes. */
-const UNDER_WAY_MAX = DATAGRAM_CREDIT_BYTES + 2 * costOf(128 * 1024)
+const IN_FLIGHT_MAX = DATAGRAM_CREDIT_BYTES + 2 * costOf(128 * 1024)
 
 interface Request {
   readonly command: string
@@ -116,7 +116,7 @@ export class IpcEndpoint implements IpcStream {
   private data(mp: Mblk): boolean {
     const cost = costOf(messageBytes(mp))
     this.underWay += cost
-    if (!isDatagram(mp) || this.underWay > UNDER_WAY_MAX) {
+    if (!isDatagram(mp) || this.underWay > IN_FLIGHT_MAX) {
       freemsg(mp)
       return false
     }

@@ -38,7 +38,7 @@ const LINGER_COST_MAX = 4 * 1024 * 1024
 const LINGER_TICKS = 60
 const LINGER_TICK_MS = 1_000
 /** A stopping node waits for its programs until this many consecutive checks find no new frame. */
-const SILENT_LOOKS = 25
+const IDLE_POLLS = 25
 
 const COUNTERS = declareCounters({
   accepted: TALLY,
@@ -125,7 +125,7 @@ export class IpcPort implements AgentHome {
   private isShut = false
   /** Total frames received from all clients at the last {@link listenOn} call. */
   private framesHeard = -1
-  private silentLooks = 0
+  private idlePolls = 0
   private closed = false
 
   private constructor(node: IpcNode, shim: Shim, fd: number, options: IpcPortOptions) {
@@ -140,9 +140,9 @@ export class IpcPort implements AgentHome {
     this.findName = node.findName
     this.clientsMax = options.clients ?? CLIENTS_MAX
     this.streamsMax = options.connections ?? STREAMS_MAX
-    const place = { runtime: node.runtime, shim, arenaId: node.arenaId }
+    const context = { runtime: node.runtime, shim, arenaId: node.arenaId }
     this.door = new IpcDoor(
-      place,
+      context,
       fd,
       visitor => this.take(visitor),
       () => this.counters['refused-descriptors']++,
@@ -245,9 +245,9 @@ export class IpcPort implements AgentHome {
   upgrade(agent: IpcAgent, side: MappedNodeSide): void {
     const client = this.clients.get(agent)!
     const { shim, runtime } = this
-    const place = { words: runtime.arena.words, now: () => shim.now(), run: () => this.node.run() }
+    const context = { words: runtime.arena.words, now: () => shim.now(), run: () => this.node.run() }
     const q = client.stream.bottom.other
-    const channel = new MappedChannel(place, client.bell, q, side.makeRings(), side, agent)
+    const channel = new MappedChannel(context, client.bell, q, side.makeRings(), side, agent)
     side.onReturn = () => channel.returns()
     agent.channel = channel
     client.poll = () => channel.poll()
@@ -323,9 +323,9 @@ export class IpcPort implements AgentHome {
       left += channel?.waitingBytes ?? 0
       frames += channel?.counters['frames-in'] ?? 0
     }
-    if (frames !== this.framesHeard) this.silentLooks = 0
+    if (frames !== this.framesHeard) this.idlePolls = 0
     this.framesHeard = frames
-    return left + (this.clients.size === 0 ? 0 : Math.max(0, SILENT_LOOKS - this.silentLooks++))
+    return left + (this.clients.size === 0 ? 0 : Math.max(0, IDLE_POLLS - this.idlePolls++))
   }
 
   /** Stops accepting programs and removes the socket file. */

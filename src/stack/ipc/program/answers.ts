@@ -8,7 +8,7 @@ import { type AddressAndPort, type News, type RelayData, type RelayRequest, with
 let writer: MailWriter<News> | undefined
 const mail = (): MailWriter<News> => (writer ??= new MailWriter((workerData as RelayData).news, parentPort!))
 
-export const post = (news: News): void => mail().post(news)
+export const post = (update: News): void => mail().post(update)
 
 export function postDatagram(id: number, data: Uint8Array, from: AddressAndPort): void {
   if (!mail().write(id, data, from)) post(withOwnData({ kind: 'datagram', id, data, from }))

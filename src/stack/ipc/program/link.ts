@@ -31,7 +31,7 @@ interface Relay {
 
 export class RelayLink {
   private readonly settings: Pick<RelayData, 'path' | 'control' | 'lateMs' | 'share'>
-  private readonly listeners: ((news: News) => void)[] = []
+  private readonly listeners: ((update: News) => void)[] = []
   /** Callbacks of {@link askLater}, by the question's number. */
   private readonly waiting = new Map<number, (answer: Answer<never>) => void>()
   private relay: Relay | null = null
@@ -61,7 +61,7 @@ export class RelayLink {
       name: 'putnext',
     })
     // Each item of a batch gets a callback of its own, so that promises settle between datagrams, as on the kernel.
-    const receive = (each: News): void => this.receiveNews(each)
+    const receive = (each: News): void => this.receiveNotice(each)
     const reader = new MailReader<News>(
       news,
       each => soon(receive, each),
@@ -74,19 +74,19 @@ export class RelayLink {
     return this.relay
   }
 
-  private receiveNews(news: News): void {
-    if (news.kind === 'connected' || news.kind === 'accepted') this.taken++
-    if (news.kind !== 'answer') {
-      for (const listener of this.listeners) listener(news)
+  private receiveNotice(update: News): void {
+    if (update.kind === 'connected' || update.kind === 'accepted') this.taken++
+    if (update.kind !== 'answer') {
+      for (const listener of this.listeners) listener(update)
       return
     }
-    const done = this.waiting.get(news.number)!
-    this.waiting.delete(news.number)
+    const done = this.waiting.get(update.number)!
+    this.waiting.delete(update.number)
     this.release()
-    done(news as Answer<never>)
+    done(update as Answer<never>)
   }
 
-  onNews(listener: (news: News) => void): void {
+  onNotice(listener: (update: News) => void): void {
     this.listeners.push(listener)
   }
 

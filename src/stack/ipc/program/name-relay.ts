@@ -16,7 +16,7 @@ const SERVERS_MAX = 64
 /** Maximum resolver sockets waiting for one server. The oldest is evicted. */
 const ASKERS_MAX = 64
 /** Lifetime of a waiting resolver socket in ms. Longer than a resolver's timeout. */
-const ASKER_MS = 30_000
+const REQUESTER_MS = 30_000
 /** Attempts to find a port that is free for both UDP and TCP. */
 const PORT_TRIES = 16
 /** Offset of the flags byte in a DNS message (RFC 1035 §4.1.1). */
@@ -66,7 +66,7 @@ export class NameRelay {
 
   private relayDatagrams(own: kernelDgram.Socket, server: NameServerPath): void {
     const askers = new Map<number, DatagramSocket>()
-    const askerAt = (client: IpcClient, port: number): DatagramSocket => {
+    const requesterAt = (client: IpcClient, port: number): DatagramSocket => {
       const known = askers.get(port)
       if (known !== undefined) return known
       const asker = createSocket(client, server.address.includes(':') ? 'udp6' : 'udp4')
@@ -76,7 +76,7 @@ export class NameRelay {
         askers.delete(port)
         asker.close()
       }
-      const late = setTimeout(end, ASKER_MS)
+      const late = setTimeout(end, REQUESTER_MS)
       asker.on('message', answer => own.send(answer, port, LOOPBACK))
       asker.on('error', end)
       if (server.localAddress !== undefined) asker.bind(0, server.localAddress)
@@ -95,7 +95,7 @@ export class NameRelay {
       // To refuse, send a truncated answer: the resolver then retries over TCP and sees the failure there.
       const refuse = (): void => own.send(cutAnswer(question), port, LOOPBACK)
       if (this.client === null) return refuse()
-      const asker = askerAt(this.client, port)
+      const asker = requesterAt(this.client, port)
       const send = (): void => asker.send(question)
       asker.once('error', refuse)
       if (isConnected(asker)) send()

@@ -56,8 +56,8 @@ class NodeNames {
 
   constructor(link: RelayLink) {
     this.link = link
-    link.onNews(news => {
-      if (news.kind === 'names') this.current = news.names
+    link.onNotice(update => {
+      if (update.kind === 'names') this.current = update.names
     })
   }
 

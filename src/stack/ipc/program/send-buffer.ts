@@ -9,7 +9,7 @@ import { queuedCost, REFUSED, UNSENT } from './messages.ts'
 
 /** How far a program may run ahead of its send buffer before `send` blocks, in bytes. */
 const AHEAD_BYTES_MAX = 8 * 1024 * 1024
-const LOOK_MS = 1
+const POLL_MS = 1
 
 export class SendBuffer {
   limitBytes: number
@@ -57,8 +57,8 @@ export class SendBuffer {
   }
 
   private block(): void {
-    for (const patience = new LeaveDeadline(); patience.waits(this.excessBytes - AHEAD_BYTES_MAX);)
-      Atomics.wait(this.queue, UNSENT, Atomics.load(this.queue, UNSENT), LOOK_MS)
+    for (const deadline = new LeaveDeadline(); deadline.waits(this.excessBytes - AHEAD_BYTES_MAX);)
+      Atomics.wait(this.queue, UNSENT, Atomics.load(this.queue, UNSENT), POLL_MS)
   }
 
   /** Resolves to a status when the relay has caught up. One question serves all who ask meanwhile. */

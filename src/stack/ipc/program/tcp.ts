@@ -128,7 +128,7 @@ export function interceptTcp(link: RelayLink): TcpPart {
     },
   })
   process.on('exit', () => tcp.closeAll())
-  link.onNews(news => tcp.onNews(news))
+  link.onNotice(update => tcp.onNotice(update))
   return tcp
 }
 
@@ -328,33 +328,33 @@ export class TcpPart {
     this.link.post({ kind: 'close', id })
   }
 
-  onNews(news: News): void {
-    if (news.kind === 'connected') {
-      const handle = this.handles.get(news.id)
-      const status = this.take(handle, news.fd)
+  onNotice(update: News): void {
+    if (update.kind === 'connected') {
+      const handle = this.handles.get(update.id)
+      const status = this.take(handle, update.fd)
       if (handle === undefined) return
       const state = this.stateOf(handle)
-      state.local = news.local
-      state.remote = news.remote
+      state.local = update.local
+      state.remote = update.remote
       this.finish(state, status)
-    } else if (news.kind === 'accepted') {
-      const listener = this.handles.get(news.listener)
+    } else if (update.kind === 'accepted') {
+      const listener = this.handles.get(update.listener)
       if (listener?.onconnection === undefined) {
         // The server was closed meanwhile. Reset the unaccepted connection, as the kernel would.
-        this.link.ask({ kind: 'reset', id: news.id })
-        return void this.take(undefined, news.fd)
+        this.link.ask({ kind: 'reset', id: update.id })
+        return void this.take(undefined, update.fd)
       }
       const handle = new this.binding.TCP(this.binding.constants.SOCKET)
-      const state = this.begin(handle, news.id)
-      state.local = news.local
-      state.remote = news.remote
-      listener.onconnection(this.take(handle, news.fd), handle)
-    } else if (news.kind === 'broken') {
-      const handle = this.handles.get(news.id)
+      const state = this.begin(handle, update.id)
+      state.local = update.local
+      state.remote = update.remote
+      listener.onconnection(this.take(handle, update.fd), handle)
+    } else if (update.kind === 'broken') {
+      const handle = this.handles.get(update.id)
       const state = handle && this.stateOf(handle)
-      if (state?.isListening) handle!.onconnection?.(uvStatus(news.code), undefined)
-      else if (state?.done) this.finish(state, uvStatus(news.code))
-      else if (news.isConnection) this.fail(news.id, news.code, -1)
+      if (state?.isListening) handle!.onconnection?.(uvStatus(update.code), undefined)
+      else if (state?.done) this.finish(state, uvStatus(update.code))
+      else if (update.isConnection) this.fail(update.id, update.code, -1)
     }
   }
 

@@ -143,7 +143,7 @@ export function interceptUdp(link: RelayLink): UdpPart {
       unref.call(this)
     },
   })
-  link.onNews(news => udp.onNews(news))
+  link.onNotice(update => udp.onNotice(update))
   return udp
 }
 
@@ -317,15 +317,15 @@ export class UdpPart {
     }
   }
 
-  onNews(news: News): void {
-    if (news.kind !== 'datagram' && news.kind !== 'broken') return
-    const handle = this.handles.get(news.id)
+  onNotice(update: News): void {
+    if (update.kind !== 'datagram' && update.kind !== 'broken') return
+    const handle = this.handles.get(update.id)
     if (handle === undefined) return
     const state = this.stateOf(handle)
-    if (news.kind === 'datagram') {
-      state.unread.push(news)
+    if (update.kind === 'datagram') {
+      state.unread.push(update)
       this.deliver(handle)
-    } else if (state.isReceiving) handle.onmessage?.(uvStatus(news.code), handle)
+    } else if (state.isReceiving) handle.onmessage?.(uvStatus(update.code), handle)
   }
 
   /**

@@ -55,7 +55,7 @@ function passing(text: string): string {
         const mp = chainOf(
           arena,
           bytes,
-          places.filter(place => place < bytes.length),
+          places.filter(position => position < bytes.length),
         )
         const answer = filter(mp)
         freemsg(mp)

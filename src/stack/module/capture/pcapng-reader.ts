@@ -87,10 +87,10 @@ export class PcapngReader {
    * @returns the packets that this piece completes
    * @throws StackError `ERR_PROTOCOL` if the capture is corrupt
    */
-  read(piece: Uint8Array): PcapngPacket[] {
-    const bytes = new Uint8Array(this.rest.length + piece.length)
+  read(chunk: Uint8Array): PcapngPacket[] {
+    const bytes = new Uint8Array(this.rest.length + chunk.length)
     bytes.set(this.rest)
-    bytes.set(piece, this.rest.length)
+    bytes.set(chunk, this.rest.length)
     const { end, little } = readBlocks(this.file, bytes, this.little)
     this.rest = bytes.subarray(end)
     this.little = little

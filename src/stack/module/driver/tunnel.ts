@@ -102,19 +102,19 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
 
   input(mp: Mblk, ecn: number): void {
     const { read } = this
-    const keeper = read.keeper!
+    const supervisor = read.keeper!
     // The device has vouched for the outer packet only.
     mp.offload &= ~OFFLOAD_CSUM_VALID
     this.outerEcn = ecn
     mp.at = read
-    keeper.receive(read, mp)
+    supervisor.receive(read, mp)
     try {
-      keeper.run('put', this.receive, this, mp)
+      supervisor.run('put', this.receive, this, mp)
     } catch (error) {
       fault(read, mp, error)
     }
     this.outerEcn = NOT_ECT
-    if (mp.live && mp.keeper === keeper) this.owner.runtime.leaks.isNeeded = true
+    if (mp.live && mp.keeper === supervisor) this.owner.runtime.leaks.isNeeded = true
   }
 
   private receive(mp: Mblk): void {

@@ -1,7 +1,7 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
-import { hasSite, placeIn, thrownMessage, withPlace } from '../../base/user-code.ts'
+import { hasSite, locationIn, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { frozenCopy, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { errorLocators } from '../../checks/open-error.ts'
@@ -61,7 +61,7 @@ export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, ow
 export function placeInQueue(discipline: AnyDiscipline, error: unknown): string | null {
   // The loader knows a queue only by its `init`, which those that extend a built-in queue share.
   const locate = hasSite(discipline) ? undefined : errorLocators.get(discipline.init)
-  return locate?.(error) ?? placeIn(discipline, error)
+  return locate?.(error) ?? locationIn(discipline, error)
 }
 
 /**
@@ -77,7 +77,7 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
       refusePromise('queue', chosen.discipline, 'init', chosen.discipline.init(chosen.options))
     } catch (cause) {
       const text = `impair: the queue ${settings.queue} does not start: ${thrownMessage(cause)}`
-      throw new StackError('ERR_BAD_CONFIG', withPlace(text, placeInQueue(chosen.discipline, cause)), {
+      throw new StackError('ERR_BAD_CONFIG', withLocation(text, placeInQueue(chosen.discipline, cause)), {
         cause,
       })
     }

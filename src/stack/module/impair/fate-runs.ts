@@ -67,7 +67,7 @@ function meetRun(
   delayUs: number,
   now: Instant,
 ): void {
-  const piece = pieceOf(whole, linkBytesOf(whole), messageBytes(whole), first, count)
-  if (piece === null) owner.onNoBuffers(count)
-  else owner.meet(piece, fate, delayUs, now)
+  const segment = pieceOf(whole, linkBytesOf(whole), messageBytes(whole), first, count)
+  if (segment === null) owner.onNoBuffers(count)
+  else owner.meet(segment, fate, delayUs, now)
 }

@@ -417,9 +417,10 @@ function overlaid(before: ImpairSettings, change: Partial<ImpairSettings>): Impa
   const after = { ...before }
   if (change.trace !== undefined && change.trace !== before.trace) after.traceData = null
   for (const key of Object.keys(change) as WrittenKey[])
-    for (const rival of (RIVALS[key] ?? []) as WrittenKey[]) {
-      if (change[key] && change[rival]) throw refusal(`${key} and ${rival} exclude each other; remove one`)
-      Object.assign(after, { [rival]: NO_IMPAIRMENT[rival] })
+    for (const conflict of (RIVALS[key] ?? []) as WrittenKey[]) {
+      if (change[key] && change[conflict])
+        throw refusal(`${key} and ${conflict} exclude each other; remove one`)
+      Object.assign(after, { [conflict]: NO_IMPAIRMENT[conflict] })
     }
   return { ...after, ...change }
 }

@@ -377,9 +377,9 @@ describe('driver/impair: who and when', () => {
 
   it('takes super-packets out of the capabilities while it acts on single packets, and tells when that changes', () => {
     const link = bad({})
-    const told: number[] = []
+    const reported: number[] = []
     link.near.onControl = mp => {
-      if (controlCode(mp) === CTL_LINK_INFO) told.push(readLinkInfo(mp)!.capabilities)
+      if (controlCode(mp) === CTL_LINK_INFO) reported.push(readLinkInfo(mp)!.capabilities)
       freemsg(mp)
     }
     const set = (options: unknown): void => impairModule.configure!(link.near.find('impair'), options)
@@ -389,7 +389,7 @@ describe('driver/impair: who and when', () => {
     set({ corrupt: '1%' })
     link.near.putmsg(makeLinkQuery(link.test.arena)!)
     set({ reset: true })
-    expect(told).toEqual([WIRE_CAPABILITIES, LINK_CSUM | LINK_TRUSTED, 0, 0, WIRE_CAPABILITIES])
+    expect(reported).toEqual([WIRE_CAPABILITIES, LINK_CSUM | LINK_TRUSTED, 0, 0, WIRE_CAPABILITIES])
   })
 
   it('holds the writer back when the way below is full, and loses nothing by it', () => {

@@ -5,7 +5,7 @@
  */
 import type { Counters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
-import { resultError, thrownMessage, withPlace } from '../../base/user-code.ts'
+import { resultError, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { type CodeFault, listFailure, recordFailure } from '../../checks/code-failure.ts'
 import { endLoan } from '../../checks/lend.ts'
 import { HookRunner } from '../../checks/runner.ts'
@@ -256,7 +256,7 @@ export class QueueRunner implements LinkQueue, Holder {
     const { stream } = this.link
     const place = placeInQueue(this.discipline, error)
     this.failure = { kind: 'queue', module: name, stream: stream.name, reason, place, source: this }
-    this.fault = withPlace(`the queue ${name} ${reason}`, place)
+    this.fault = withLocation(`the queue ${name} ${reason}`, place)
     this.drops = 'dropped-queue-fault'
     for (const handle of this.handles.byArrival()) this.free(handle)
     recordFailure(stream.runtime, this.failure, `${stream.name} drops all packets, since ${this.fault}`)

@@ -59,28 +59,33 @@ function notAnAddress(call: Call, value: unknown): Error {
 
 /**
  * @param packet - the packet of the call
- * @param place - 1 for the second address of a call, and 2 for the third
+ * @param position - 1 for the second address of a call, and 2 for the third
  * @returns an address that is valid until the next call
  */
 export function addressOf(
   call: Call,
   given: AnyPacketAddress,
   packet: PacketCursor,
-  place: 0 | 1 | 2 = 0,
+  position: 0 | 1 | 2 = 0,
 ): PacketAddress {
   return (given as PacketAddress | null)?.v4 === undefined
-    ? convertAddress(call, given, packet, place)
+    ? convertAddress(call, given, packet, position)
     : (given as PacketAddress)
 }
 
-function convertAddress(call: Call, given: unknown, packet: PacketCursor, place: 0 | 1 | 2): PacketAddress {
+function convertAddress(
+  call: Call,
+  given: unknown,
+  packet: PacketCursor,
+  position: 0 | 1 | 2,
+): PacketAddress {
   if (typeof given === 'string') {
     const known = addresses.get(given)
     if (known !== undefined) return known
     if (given.includes('%') || parseAddress(given) === null) throw notAnAddress(call, given)
     return remember(addresses, given, packetAddress(given))
   }
-  if (isIpAddress(given)) return converted[place].from(given)
+  if (isIpAddress(given)) return converted[position].from(given)
   // `source()` of a packet without addresses is null. Such a packet must not make a module fail.
   if (given === null && packet.sourceAt < 0) return NO_ADDRESS
   throw notAnAddress(call, given)

@@ -120,10 +120,10 @@ export class DgramReceiver {
 
   /** As on Linux, only a hard error from the network is an error of the socket. */
   private receiveError(mp: Mblk): void {
-    const told = readUdpError(mp)
+    const report = readUdpError(mp)
     freemsg(mp)
-    if (told.refusedHere) return this.to.onRefused?.(told)
-    if (!told.hard) return
-    this.to.onError(systemError(told.error.errnoName, 'recvmsg', undefined, undefined, told.error))
+    if (report.refusedHere) return this.to.onRefused?.(report)
+    if (!report.hard) return
+    this.to.onError(systemError(report.error.errnoName, 'recvmsg', undefined, undefined, report.error))
   }
 }

@@ -141,14 +141,14 @@ const scenarios: Scenarios = {
     const port = await listen(log, server)
     const at = { port, host: '127.0.0.1' }
     const named = { port, host: 'a.name', lookup: answer(V4) }
-    for (const [who, options, error] of [
+    for (const [subject, options, error] of [
       ['at once', at],
       ['at once, error', at, new Error('mine')],
       ['during lookup', named],
       ['during lookup, error', named, new Error('mine')],
     ] as const) {
-      const client = watch(log, who, module.connect(options))
-      log.add(who, client.destroy(error) === client, state(client))
+      const client = watch(log, subject, module.connect(options))
+      log.add(subject, client.destroy(error) === client, state(client))
       await closed(client)
       await turn()
     }
@@ -198,16 +198,16 @@ const scenarios: Scenarios = {
 
   'a socket that was never connected': async (module, log) => {
     const use = async (
-      who: string,
+      subject: string,
       action: (socket: InstanceType<typeof module.Socket>) => unknown,
     ): Promise<void> => {
-      const socket = watch(log, who, new module.Socket())
+      const socket = watch(log, subject, new module.Socket())
       log.add(
-        who,
+        subject,
         thrown(() => action(socket)),
       )
       await turn(0)
-      log.add(who, state(socket))
+      log.add(subject, state(socket))
       if (!socket.destroyed) socket.destroy()
       await turn(0)
     }

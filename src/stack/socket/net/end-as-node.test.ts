@@ -271,7 +271,7 @@ const scenarios: Scenarios = {
   },
 
   'data before a reset is still read': async (module, log) => {
-    for (const say of [
+    for (const report of [
       (peer: Socket) => peer.write('last words', () => void turn().then(() => peer.resetAndDestroy())),
       (peer: Socket) => peer.write('last words', () => peer.resetAndDestroy()),
       (peer: Socket) => peer.write('last words') && peer.resetAndDestroy(),
@@ -282,7 +282,7 @@ const scenarios: Scenarios = {
       client.on('error', () => {}).resume()
       let bytes = 0
       client.on('data', data => (bytes += data.length))
-      say(peer)
+      report(peer)
       await both(client, peer)
       log.add('client', 'bytes', bytes)
     }

@@ -74,7 +74,7 @@ export class TcpHandle extends AsyncResource {
   private wantsRoom = false
   /** Whether a failure is reported although nothing is pending. */
   private watchesFailure = false
-  private toldReset = false
+  private hasReportedReset = false
   private wantsRef = true
   private holdsRef = false
   /** Whether the reader is served next, because the last step served the writer. */
@@ -276,9 +276,9 @@ export class TcpHandle extends AsyncResource {
   private errorCode(
     peerEnded = this.ended || (this.connection.stream.driverState as ConnectionEnd).peerEnded,
   ): string {
-    const { error, toldReset } = this
-    this.toldReset = true
-    if (toldReset || error === null) return 'EPIPE'
+    const { error, hasReportedReset } = this
+    this.hasReportedReset = true
+    if (hasReportedReset || error === null) return 'EPIPE'
     // As on Linux, a reset after the peer's FIN is a broken pipe.
     return peerEnded && error.errnoName === 'ECONNRESET' ? 'EPIPE' : error.errnoName
   }
@@ -322,8 +322,8 @@ export class TcpHandle extends AsyncResource {
    * @returns undefined if the write is not short or the connection has ended; nothing was written then, so use
    * {@link write}
    */
-  writeShort(pieces: readonly WriteChunk[], done: WriteDone): string | null | undefined {
-    return this.over || !this.outbox.putShort(pieces) ? undefined : this.sendFirst(done)
+  writeShort(chunks: readonly WriteChunk[], done: WriteDone): string | null | undefined {
+    return this.over || !this.outbox.putShort(chunks) ? undefined : this.sendFirst(done)
   }
 
   private sendFirst(done: WriteDone): string | null {

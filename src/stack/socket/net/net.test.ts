@@ -161,16 +161,16 @@ describe('socket/net/net: copies', () => {
       }),
     ).toBe(true)
     client.end()
-    const pieces: Buffer[] = []
+    const chunks: Buffer[] = []
     peer.takeMessages(() => {
       for (let mp = peer.getmsg(); mp !== null; mp = peer.getmsg()) {
         for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
-          pieces.push(Buffer.from((bp.bytes as Uint8Array).slice(bp.rptr, bp.wptr)))
+          chunks.push(Buffer.from((bp.bytes as Uint8Array).slice(bp.rptr, bp.wptr)))
         freemsg(mp)
       }
     })
     await once(peer, 'end')
-    expect(Buffer.concat(pieces).toString()).toBe(`written message ${own}`)
+    expect(Buffer.concat(chunks).toString()).toBe(`written message ${own}`)
     expect(arena.copies.edge.bytes).toBe(before)
     expect(arena.copies.stack.bytes).toBe(0)
     expect(peer.bytesRead).toBe(100_016)
@@ -461,7 +461,7 @@ describe('socket/net/net: a server whose program fails', () => {
     [false, [], ['accept EPROTO', 'accept EPROTO']],
   ])(
     'a connection that a module refuses is an error of the server; the next is served (a listener of "error": %s)',
-    async (listens, told, uncaught) => {
+    async (listens, reported, uncaught) => {
       let opened = 0
       host.runtime.registry.register({
         name: 'picky',
@@ -483,7 +483,7 @@ describe('socket/net/net: a server whose program fails', () => {
       await once(server, 'listening')
       host.runtime.registry.setAutopush('tcp', [{ module: 'picky' }])
       expect(await uncaughtDuring(() => connectThree(server))).toEqual(uncaught)
-      expect(errors).toEqual(told)
+      expect(errors).toEqual(reported)
       expect(peers.size).toBe(1)
       for (const peer of peers) peer.destroy()
       server.close()

@@ -83,10 +83,10 @@ export class Outbox {
    * Like {@link put}, for pieces that fit in one small block. Strings are encoded directly into it.
    * @returns false if they do not fit, or no block is left; nothing was written then
    */
-  putShort(pieces: readonly WriteChunk[]): boolean {
+  putShort(chunks: readonly WriteChunk[]): boolean {
     let most = 0
-    for (let i = 0; i < pieces.length; i++) {
-      const { chunk, encoding } = pieces[i]!
+    for (let i = 0; i < chunks.length; i++) {
+      const { chunk, encoding } = chunks[i]!
       if (typeof chunk !== 'string') most += chunk.length
       else if (placedAs(encoding) === null) return false
       else most += UTF8_BYTES_MAX * chunk.length
@@ -96,8 +96,8 @@ export class Outbox {
     if (mp === null) return false
     const { arena } = this
     const { bytes } = mp.dblk
-    for (let i = 0; i < pieces.length; i++) {
-      const { chunk, encoding } = pieces[i]!
+    for (let i = 0; i < chunks.length; i++) {
+      const { chunk, encoding } = chunks[i]!
       const { length } = chunk
       if (length === 0) continue
       if (typeof chunk === 'string') {

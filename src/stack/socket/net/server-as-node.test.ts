@@ -19,10 +19,14 @@ import {
 } from '../../../../test/support/socket/compare-net.ts'
 import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 
-const events = (log: { add(who: string, ...what: unknown[]): void }, who: string, server: Server): Server => {
+const events = (
+  log: { add(subject: string, ...what: unknown[]): void },
+  subject: string,
+  server: Server,
+): Server => {
   for (const name of ['listening', 'close'])
-    server.on(name, (...args: unknown[]) => log.add(who, name, ...args, server.listening))
-  server.on('error', error => log.add(who, 'error', error))
+    server.on(name, (...args: unknown[]) => log.add(subject, name, ...args, server.listening))
+  server.on('error', error => log.add(subject, 'error', error))
   return server
 }
 

@@ -22,20 +22,20 @@ import { infoOf, nextBuffer, type OnRead } from './types.ts'
 
 /** Target chunk size for a flowing stream, in bytes. Other streams get `PIECE_BYTES`, no more than from node:net. */
 const FLOWING_BYTES = 256 * 1024
-const PIECE_BYTES = 64 * 1024
+const CHUNK_BYTES = 64 * 1024
 /** Longest write of HTTP/2 that waits to share its segment with the trailers, in bytes. */
 const PART_BYTES = 1_024
 /**
  * Buffer for passing data to a C++ consumer. All handles share it, since it is free again when `readBuffer` returns.
  */
-const piece = new Uint8Array(PIECE_BYTES)
+const chunk = new Uint8Array(CHUNK_BYTES)
 /** Views of the start of `piece`, by length, so that reading a short request allocates nothing. */
-const shortPieces = new Array<Uint8Array | undefined>(2_048).fill(undefined)
+const shortChunks = new Array<Uint8Array | undefined>(2_048).fill(undefined)
 
-function startOfPiece(bytes: number): Uint8Array {
-  if (bytes >= shortPieces.length) return bytes === PIECE_BYTES ? piece : piece.subarray(0, bytes)
-  shortPieces[bytes] ??= piece.subarray(0, bytes)
-  return shortPieces[bytes]
+function startOfChunk(bytes: number): Uint8Array {
+  if (bytes >= shortChunks.length) return bytes === CHUNK_BYTES ? chunk : chunk.subarray(0, bytes)
+  shortChunks[bytes] ??= chunk.subarray(0, bytes)
+  return shortChunks[bytes]
 }
 
 /** The most that a connection takes. Node reports no error for more, so more counts as this. */
@@ -299,7 +299,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   get chunkBytes(): number {
-    return this.socket.readableFlowing && !this.#host.program ? FLOWING_BYTES : PIECE_BYTES
+    return this.socket.readableFlowing && !this.#host.program ? FLOWING_BYTES : CHUNK_BYTES
   }
 
   /** Bypasses `readBuffer`, which would copy the data a second time. */
@@ -332,12 +332,12 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   /** Passes data to the C++ side. */
   #divert(connection: TcpConnection): void {
-    const run = takeRun(connection, PIECE_BYTES)
+    const run = takeRun(connection, CHUNK_BYTES)
     if (typeof run === 'number') {
-      const size = connection.fill(piece, 0, run)
+      const size = connection.fill(chunk, 0, run)
       if (size === 0) return
       this.#touch()
-      return this.#feed(startOfPiece(size))
+      return this.#feed(startOfChunk(size))
     }
     // The program runs while the C++ side reads, so the block must stay in use until that has returned.
     try {

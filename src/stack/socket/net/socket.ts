@@ -187,12 +187,12 @@ export class Socket extends NodeSocket {
     if (tcp === null) return done(closedError())
     this._pendingData = null
     this._unrefTimer()
-    const pieces = (isList ? data : [{ chunk: data, encoding }]) as readonly WriteChunk[]
-    if (this.#endsWithData) this.#announceEnd(pieces)
+    const chunks = (isList ? data : [{ chunk: data, encoding }]) as readonly WriteChunk[]
+    if (this.#endsWithData) this.#announceEnd(chunks)
     // Fast path for most responses: a few strings that fit one packet.
-    let state = this.#lends ? undefined : tcp.writeShort(pieces, this.#onWritten)
+    let state = this.#lends ? undefined : tcp.writeShort(chunks, this.#onWritten)
     if (state === undefined) {
-      const list = pieces.map(bytesOf)
+      const list = chunks.map(bytesOf)
       let bytes = 0
       for (const each of list) bytes += each.length
       state = tcp.write(list, bytes, this.#onWritten)
@@ -228,9 +228,9 @@ export class Socket extends NodeSocket {
     }
   }
 
-  /** Prepares the connection's modules for the end, if `pieces` are all that is left to write. */
-  #announceEnd(pieces: readonly WriteChunk[]): void {
-    if (pieces.reduce((sum, { chunk }) => sum + chunk.length, 0) < this.writableLength) return
+  /** Prepares the connection's modules for the end, if `chunks` are all that is left to write. */
+  #announceEnd(chunks: readonly WriteChunk[]): void {
+    if (chunks.reduce((sum, { chunk }) => sum + chunk.length, 0) < this.writableLength) return
     for (const module of this.#connectionModules()) {
       module.expectEnd()
       this.#endsAfterWrite = true

@@ -52,7 +52,7 @@ const scenarios: Scenarios = {
   'the idle timer begins again when something moves': async (module, log) => {
     const { client, peer } = await pair(module)
     let movedAt = performance.now()
-    const told = new Promise<void>(resolve => {
+    const reported = new Promise<void>(resolve => {
       client.on('timeout', () => {
         // On a machine that is busy it may be due in between. One that did not begin again comes right after a move.
         if (performance.now() - movedAt < 250) log.add('client', 'too early')
@@ -68,7 +68,7 @@ const scenarios: Scenarios = {
       if (i % 2 === 0) client.write('x')
       else peer.write('y')
     }
-    await told
+    await reported
     log.add('client', 'told')
     client.destroy()
     await both(client, peer)

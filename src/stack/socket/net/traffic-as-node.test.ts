@@ -57,7 +57,7 @@ const scenarios: Scenarios = {
     const { client, peer } = await pair(module)
     const all: Buffer[] = []
     peer.on('data', (data: Buffer) => all.push(data))
-    const pieces: [string | Buffer, BufferEncoding?][] = [
+    const chunks: [string | Buffer, BufferEncoding?][] = [
       ...([['ascii'], ['', 'latin1'], ['na\u00efve \u20ac \u{1f600}'], ['half \ud83d!']] as [string][]),
       ...([
         ['\u00ff\u20ac', 'latin1'],
@@ -71,12 +71,12 @@ const scenarios: Scenarios = {
       ] as [string, BufferEncoding][]),
       ...[[Buffer.from([0, 255])] as [Buffer], ['\u20ac'.repeat(700), 'utf8'] as [string, BufferEncoding]],
     ]
-    for (const [piece, encoding] of pieces) {
-      client.write(piece, encoding)
+    for (const [chunk, encoding] of chunks) {
+      client.write(chunk, encoding)
       await turn(0)
     }
     client.cork()
-    for (const [piece, encoding] of pieces.slice(0, 6)) client.write(piece, encoding)
+    for (const [chunk, encoding] of chunks.slice(0, 6)) client.write(chunk, encoding)
     client.uncork()
     client.end(() => log.add('client', client.bytesWritten))
     await Promise.all([closed(client.resume()), closed(peer)])
@@ -299,7 +299,7 @@ const scenarios: Scenarios = {
   },
 
   'onread: a new piece of memory each time': async (module, log) => {
-    const pieces: string[] = []
+    const chunks: string[] = []
     let made = 0
     const onread = {
       buffer: () => {
@@ -307,14 +307,14 @@ const scenarios: Scenarios = {
         return new Uint8Array(3)
       },
       callback: (size: number, buffer: Uint8Array): boolean => {
-        pieces.push(Buffer.from(buffer.subarray(0, size)).toString())
+        chunks.push(Buffer.from(buffer.subarray(0, size)).toString())
         return true
       },
     }
     const { client, peer } = await pair(module, {}, { onread })
     peer.end('0123456789')
     await Promise.all([closed(client.resume()), closed(peer.resume())])
-    log.add('client', pieces.join(''), pieces.length, made)
+    log.add('client', chunks.join(''), chunks.length, made)
   },
 
   'onread: false stops, resume goes on': async (module, log) => {

@@ -54,9 +54,9 @@ export function readOnread(value: unknown, socket: object): OnRead | null {
   if (typeof value !== 'object' || value === null) return null
   const { buffer, callback } = value as { buffer?: unknown; callback?: unknown }
   if (typeof callback !== 'function') return null
-  const told = callback.bind(socket) as OnRead['callback']
-  if (typeof buffer === 'function') return { buffer: null, next: buffer as () => unknown, callback: told }
-  return isUint8Array(buffer) ? { buffer, next: null, callback: told } : null
+  const bound = callback.bind(socket) as OnRead['callback']
+  if (typeof buffer === 'function') return { buffer: null, next: buffer as () => unknown, callback: bound }
+  return isUint8Array(buffer) ? { buffer, next: null, callback: bound } : null
 }
 
 /** Gets the buffer for the next read, if the program supplies a new one each time. */

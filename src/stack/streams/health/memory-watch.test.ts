@@ -31,7 +31,8 @@ it('memory that stays full is told once a minute, with the module that holds it'
     write: { put: (_q, mp) => void kept.push(mp) },
   })
   const t = makeTestRuntime()
-  const told = (): string[] => t.events.filter(({ name }) => name === 'memory.full').map(({ text }) => text)
+  const reported = (): string[] =>
+    t.events.filter(({ name }) => name === 'memory.full').map(({ text }) => text)
   const wait = (count: number): void => {
     for (let i = 0; i < count; i++) t.advance(seconds(1))
   }
@@ -42,13 +43,13 @@ it('memory that stays full is told once a minute, with the module that holds it'
     t.settle()
   }
   wait(3)
-  expect(told()).toEqual([])
+  expect(reported()).toEqual([])
   wait(10)
-  expect(told()).toEqual([expect.stringContaining('eth0/leaky.write holds 100 %')])
+  expect(reported()).toEqual([expect.stringContaining('eth0/leaky.write holds 100 %')])
   wait(40)
-  expect(told()).toHaveLength(1)
+  expect(reported()).toHaveLength(1)
   wait(30)
-  expect(told()).toHaveLength(2)
+  expect(reported()).toHaveLength(2)
   for (const mp of kept) freemsg(mp)
   t.finish()
 })

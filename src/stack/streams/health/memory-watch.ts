@@ -4,7 +4,7 @@
  */
 import type { Arena } from '../mblk/arena.ts'
 
-const LOOK_EVERY_US = 1_000_000
+const POLL_EVERY_US = 1_000_000
 /** How long memory must stay full before it is reported, in µs. Anything shorter counts as a burst. */
 const BURST_US = 5_000_000
 /** Minimum interval between reports, in µs. */
@@ -26,7 +26,7 @@ export class MemoryWatch {
 
   /** @returns a message for the user, or null */
   look(now: number): string | null {
-    this.lookAt = now + LOOK_EVERY_US
+    this.lookAt = now + POLL_EVERY_US
     if (this.arena.fullness < FULL) {
       this.fullSince = null
       return null

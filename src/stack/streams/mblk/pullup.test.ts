@@ -177,7 +177,7 @@ describe('mblk/pullup', () => {
       shape,
       fc.array(step, { maxLength: 12 }),
       (data, cuts, steps) => {
-        const places = cuts.map(place => place % (data.length + 1)).sort((a, b) => a - b)
+        const places = cuts.map(position => position % (data.length + 1)).sort((a, b) => a - b)
         let mp: Mblk = chainOf(arena, data, places, 1)
         const others: Mblk[] = []
         for (const { what, size } of steps) {

@@ -63,9 +63,9 @@ export function segment(
   let count = 0
   try {
     for (; count * each * whole.gsoSize < payloadBytes; count++) {
-      const piece = pieceOf(whole, linkBytes, size, count * each, each)
-      if (piece === null) break
-      emit(piece, messageBytes(piece))
+      const segment = pieceOf(whole, linkBytes, size, count * each, each)
+      if (segment === null) break
+      emit(segment, messageBytes(segment))
     }
   } finally {
     // `emit` may be a user's code, and throw.
@@ -106,11 +106,11 @@ export function pieceOf(
   const headerBytes = headerBytesOf(whole)
   const start = headerBytes + first * gsoSize
   const part = Math.min(count * gsoSize, size - start)
-  const piece = segmentOf(whole, headerBytes, start, part, size)
-  if (piece === null) return null
-  adapt(piece, linkBytes, first, headerBytes - csumStart + part)
-  if (part > gsoSize) copyHead(piece, whole)
-  return piece
+  const segment = segmentOf(whole, headerBytes, start, part, size)
+  if (segment === null) return null
+  adapt(segment, linkBytes, first, headerBytes - csumStart + part)
+  if (part > gsoSize) copyHead(segment, whole)
+  return segment
 }
 
 /**

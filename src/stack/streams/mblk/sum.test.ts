@@ -43,7 +43,7 @@ describe('mblk/sum', () => {
       fc.nat(0xffff),
       fc.nat(3),
       (bytes, cuts, a, b, start, headroom) => {
-        const places = cuts.map(place => place % (bytes.length + 1)).sort((x, y) => x - y)
+        const places = cuts.map(position => position % (bytes.length + 1)).sort((x, y) => x - y)
         const offset = a % (bytes.length + 1)
         const length = b % (bytes.length - offset + 1)
         const mp = chainOf(arena, bytes, places, headroom)

@@ -15,12 +15,12 @@ import {
 } from '../end/services.ts'
 import type { StackOptions } from '../end/stack.ts'
 import type { WorkOptions } from '../end/work-program.ts'
-import { type ArmProcess, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
+import { type ArmProcess, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, NEAR, type PeerSite, runPeer } from '../harness/peers.ts'
 import { EndProcess, PeerProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { devicePlace, during, HOUR, service, tunTcp } from '../tcp/tcp-arms.ts'
+import { deviceSite, during, HOUR, service, tunTcp } from '../tcp/tcp-arms.ts'
 import type { UserArm } from './arm-file.ts'
 import type { ArmWays } from './arm-format.ts'
 import type {
@@ -126,7 +126,7 @@ function asked(
 ): ArmTransfer {
   return {
     parts: [...beside, program, ...peers],
-    check: () => program.ask<CopiesCheck>({ ask: 'check' }, PATIENCE_MS * 2),
+    check: () => program.ask<CopiesCheck>({ ask: 'check' }, TIMEOUT_MS * 2),
     send: async (bytes, times, way = usualWay) => {
       const [window, limitMs] = during(times)
       const others = beside.map(each => each.ask<EndUsed>({ ask: 'watch', ...window }, limitMs))
@@ -134,7 +134,7 @@ function asked(
       const leastBytes = beside.length === 0 ? Math.min(LEAST_MESSAGES * bytes, LEAST_BYTES) : 1
       const own = program.ask<EndUsed>(
         { ask: 'send', bytes, way, leastBytes, drains: true, ...window },
-        limitMs + PATIENCE_MS,
+        limitMs + TIMEOUT_MS,
       )
       return figuresOf(await Promise.all([own, ...others]))
     },
@@ -143,33 +143,33 @@ function asked(
 }
 
 /** Node.js in place of the C programs, on the kernel's side of a device. */
-const nodePeer = (place: PeerSite): ArmProcess =>
-  new EndProcess(atEnd(place, 'near'), { program: { by: 'sockets', peer: FAR, isServer: true } })
+const nodePeer = (peerSite: PeerSite): ArmProcess =>
+  new EndProcess(atEnd(peerSite, 'near'), { program: { by: 'sockets', peer: FAR, isServer: true } })
 
 /** Sets up the link: a wire, or a device with services on the kernel's side. */
 function linkOf(
   { site, noPeers }: CopiesSite,
   id: string,
-): { place: PeerSite | null; namespace: string | null; peers: ArmProcess[] } {
-  if (site === null) return { place: null, namespace: null, peers: [] }
-  const place = devicePlace(site, `copies${id}`)
-  const one = (mode: string, port: number): PeerProcess => service(atEnd(place, 'near'), mode, NEAR, port)
+): { peerSite: PeerSite | null; namespace: string | null; peers: ArmProcess[] } {
+  if (site === null) return { peerSite: null, namespace: null, peers: [] }
+  const peerSite = deviceSite(site, `copies${id}`)
+  const one = (mode: string, port: number): PeerProcess => service(atEnd(peerSite, 'near'), mode, NEAR, port)
   const peers =
     noPeers === null
       ? [one('sink', PORT_DISCARD), one('echo', PORT_ECHO), one('digest', PORT_DIGEST)]
-      : [nodePeer(place)]
-  return { place, namespace: place.namespace, peers }
+      : [nodePeer(peerSite)]
+  return { peerSite, namespace: peerSite.namespace, peers }
 }
 
-const side = (place: PeerSite | null, end: 'near' | 'far'): PeerSite | null =>
-  place === null ? null : atEnd(place, end)
+const side = (peerSite: PeerSite | null, end: 'near' | 'far'): PeerSite | null =>
+  peerSite === null ? null : atEnd(peerSite, end)
 
 /** Program and stack in one process, sending messages only. */
 export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
-  const { place, namespace, peers } = linkOf(shared, id)
+  const { peerSite, namespace, peers } = linkOf(shared, id)
   const steps = STEPS[id]
   const program = { by: 'messages', peer: NEAR, head: steps.head } as const
-  return asked(new EndProcess(side(place, 'far'), { stack: { namespace, steps }, program }), [], peers)
+  return asked(new EndProcess(side(peerSite, 'far'), { stack: { namespace, steps }, program }), [], peers)
 }
 
 /**
@@ -192,14 +192,18 @@ export function working(
       ...(path === undefined ? {} : { arm: path }),
     })
   const link = linkOf(shared, label)
-  const sender = asked(end(link.place, false), [], link.peers, write === 'copy' ? 'write' : write)
+  const sender = asked(end(link.peerSite, false), [], link.peers, write === 'copy' ? 'write' : write)
   const serve = ['serve', file, NEAR, String(PORT_SOURCE), String(PORT_SINK), HOUR]
-  const peer = (place: PeerSite): ArmProcess =>
-    noPeers === null ? new PeerProcess(atEnd(place, 'near'), 'copy-work', serve) : nodePeer(place)
+  const peer = (peerSite: PeerSite): ArmProcess =>
+    noPeers === null ? new PeerProcess(atEnd(peerSite, 'near'), 'copy-work', serve) : nodePeer(peerSite)
   const worker = (purpose: string): ArmWorker => {
-    const place = site && devicePlace(site, `${purpose}${label}`)
-    const own = end(place, true)
-    return { end: own, parts: place === null ? [own] : [own, peer(place)], options: { file, read, write } }
+    const peerSite = site && deviceSite(site, `${purpose}${label}`)
+    const own = end(peerSite, true)
+    return {
+      end: own,
+      parts: peerSite === null ? [own] : [own, peer(peerSite)],
+      options: { file, read, write },
+    }
   }
   const timed = worker('work')
   return {
@@ -213,17 +217,17 @@ export function working(
 
 /** Arms `a` and `b`: the stack of arm `g` and the program run in separate processes, each on its own processor. */
 export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
-  const { place, namespace, peers } = linkOf(shared, id)
+  const { peerSite, namespace, peers } = linkOf(shared, id)
   const port = { path: join(shared.directory, `${id}.sock`), isMapped: id === 'b' }
   const end = (which: 'near' | 'far', options: EndOptions) =>
-    new EndProcess(side(place, which), { port, ...options })
+    new EndProcess(side(peerSite, which), { port, ...options })
   const daemon = end('far', { stack: { namespace, steps: STEPS.g } })
   const program = { by: 'messages', peer: NEAR, head: STEPS.g.head } as const
   return asked(end('near', { program }), [daemon], peers)
 }
 
 /** Where the kernel-socket arms run: in two namespaces, or on the loopback. */
-function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
+function kernelSite({ site, ports }: CopiesSite, id: CopiesArmId) {
   const pair = site === null ? null : ensurePair(site, `copies${id}`)
   const address = pair === null ? '127.0.0.1' : RIGHT_KERNEL
   const port = (usual: number): number => ports[id]?.[usual] ?? usual
@@ -235,7 +239,7 @@ function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
 
 /** The workloads in C on kernel sockets. */
 export function linuxWork(shared: CopiesSite, id: LinuxArm | 'kernel'): ArmTransfer {
-  const { left, right, address, port } = kernelPlace(shared, id)
+  const { left, right, address, port } = kernelSite(shared, id)
   const where = [shared.file, address, String(port(PORT_SOURCE)), String(port(PORT_SINK))]
   const way = id === 'kernel' ? 'plain' : id === 'splice' ? 'sendfile' : id
   return {
@@ -248,7 +252,7 @@ export function linuxWork(shared: CopiesSite, id: LinuxArm | 'kernel'): ArmTrans
 
 /** Node's own sockets. */
 export function nodeSockets(shared: CopiesSite): ArmTransfer {
-  const { left, right, address, port, peers } = kernelPlace(shared, 'nodenet')
+  const { left, right, address, port, peers } = kernelSite(shared, 'nodenet')
   const program = { by: 'sockets', peer: address, ports: shared.ports.nodenet ?? {} } as const
   const digest = service(right, 'digest', address, port(PORT_DIGEST))
   return asked(new EndProcess(left, { program }), [], [...peers, digest])
@@ -259,7 +263,7 @@ const nanosecondsPerByte = (load: number, gbitPerSecond: number): number => (loa
 
 /** The arm with C programs on kernel sockets at both ends. */
 export function kernelSockets(shared: CopiesSite): ArmTransfer {
-  const { left, address, port, peers } = kernelPlace(shared, 'kernel')
+  const { left, address, port, peers } = kernelSite(shared, 'kernel')
   const plain = linuxWork(shared, 'kernel')
   return {
     ...plain,
@@ -280,10 +284,10 @@ export function kernelSockets(shared: CopiesSite): ArmTransfer {
 
 /** The arm in which `tun-tcp` sends to the kernel. It shows the minimum cost of the device. */
 export function rawTun(site: BenchSite): ArmTransfer {
-  const place = devicePlace(site, 'copiesraw')
-  const peer = tunTcp(site, place, HOUR)
+  const peerSite = deviceSite(site, 'copiesraw')
+  const peer = tunTcp(site, peerSite, HOUR)
   const load = (mode: string, port: number, times: LoadTimes) =>
-    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
+    runPeer(atEnd(peerSite, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
   return {
     parts: [peer],
     // `tun-tcp` fills super-segments from one buffer, so it has no message size to vary.

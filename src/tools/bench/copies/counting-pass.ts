@@ -5,7 +5,7 @@
 import type { CopyProfile, ProfiledPlace } from '../../copies/profile.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
 import { gapsInTotal } from '../../copies/unseen.ts'
-import { PATIENCE_MS } from '../harness/harness.ts'
+import { TIMEOUT_MS } from '../harness/harness.ts'
 import { measure } from '../harness/rounds.ts'
 import type { ArmWorker } from './copies-arms.ts'
 import { NATIVE_NOISE } from './copies-method.ts'
@@ -56,7 +56,7 @@ export async function countCopies(
 async function move({ end, options }: ArmWorker, load: CopiesWork, leastBytes: number): Promise<number> {
   let bytes = 0
   while (bytes < leastBytes)
-    bytes += await end.ask<number>({ ask: 'move', ...load, ...options }, 4 * PATIENCE_MS)
+    bytes += await end.ask<number>({ ask: 'move', ...load, ...options }, 4 * TIMEOUT_MS)
   return bytes
 }
 

@@ -38,8 +38,8 @@ export class DatagramProgram implements MeasuredProgram {
     this.block = messageFrom(this.runtime.arena, this.payload, 0, DATAGRAM_BYTES, 'edge')!
   }
 
-  /** Sends from one end while `goesOn` says so. Resolves when nothing is under way. @param look - borrows each arrival */
-  private flow(from: number, goesOn: () => boolean, look?: (data: Mblk) => void): Promise<void> {
+  /** Sends from one end while `goesOn` says so. Resolves when nothing is under way. @param inspect - borrows each arrival */
+  private flow(from: number, goesOn: () => boolean, inspect?: (data: Mblk) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       let seenBytes = -1
       const watch = setInterval(() => {
@@ -60,7 +60,7 @@ export class DatagramProgram implements MeasuredProgram {
       }
       this.sockets[1 - from]!.onMessage = mp => {
         this.arrivedBytes += msgdsize(mp)
-        if (mp.cont !== null) look?.(mp.cont)
+        if (mp.cont !== null) inspect?.(mp.cont)
         freemsg(mp)
         more()
       }
@@ -94,9 +94,9 @@ export class DatagramProgram implements MeasuredProgram {
   }
 
   /** @param from - 0 to send, and 1 to receive @returns the bytes that arrived */
-  async move(from: number, look?: (data: Mblk) => void): Promise<number> {
+  async move(from: number, inspect?: (data: Mblk) => void): Promise<number> {
     const before = this.arrivedBytes
-    await this.flow(from, countdown(MOVED_DATAGRAMS), look)
+    await this.flow(from, countdown(MOVED_DATAGRAMS), inspect)
     return this.arrivedBytes - before
   }
 

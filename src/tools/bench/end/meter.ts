@@ -32,7 +32,7 @@ export interface Window {
 }
 
 /** Heap sampling interval in ms. Memory collected between two samples is missed. */
-const LOOK_MS = 20
+const POLL_MS = 20
 /** Time in ms to wait for the observer, which is notified of garbage collections one event loop turn late. */
 const OBSERVER_MS = 25
 /** Longest extension in ms of a window in which too little was delivered. */
@@ -77,13 +77,13 @@ export class Meter {
   ): Promise<Used> {
     await until(startAt)
     this.pauses.length = 0
-    const heap = new HeapLooks()
-    const from = this.look(bytes())
+    const heap = new HeapSamples()
+    const from = this.poll(bytes())
     // A busy program can delay the start. Count from the actual start, so that the window keeps its length.
     await until(from.at + seconds * 1_000)
     const limit = clockMs() + EXTENSION_MS
-    while (leastBytes > 0 && bytes() - from.bytes < leastBytes && clockMs() < limit) await delay(LOOK_MS)
-    const to = this.look(bytes())
+    while (leastBytes > 0 && bytes() - from.bytes < leastBytes && clockMs() < limit) await delay(POLL_MS)
+    const to = this.poll(bytes())
     const heapBytes = heap.end()
     onEnd()
     await delay(OBSERVER_MS)
@@ -109,7 +109,7 @@ export class Meter {
     this.observer.disconnect()
   }
 
-  private look(bytes: number): Moment {
+  private poll(bytes: number): Moment {
     const copied = Object.entries(this.copies ?? {}).map(([place, count]) => [place, count.bytes])
     return {
       at: clockMs(),
@@ -130,12 +130,12 @@ async function until(at: number): Promise<void> {
 }
 
 /** Sums the heap's growth between samples. */
-class HeapLooks {
+class HeapSamples {
   private last = getHeapStatistics().used_heap_size
   private sum = 0
-  private readonly timer = setInterval(() => this.look(), LOOK_MS)
+  private readonly timer = setInterval(() => this.poll(), POLL_MS)
 
-  private look(): void {
+  private poll(): void {
     const used = getHeapStatistics().used_heap_size
     if (used > this.last) this.sum += used - this.last
     this.last = used
@@ -143,7 +143,7 @@ class HeapLooks {
 
   end(): number {
     clearInterval(this.timer)
-    this.look()
+    this.poll()
     return this.sum
   }
 }

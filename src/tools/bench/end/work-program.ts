@@ -13,7 +13,7 @@ import { FILE_BYTES, HEADER_BYTES, isExpected, PIECE_BYTES, ZERO } from './work-
 
 const CHUNK_BYTES = 64 * 1024
 /** Pieces under way on all connections together; each has at least one. */
-const PIECES_AHEAD = 16
+const CHUNKS_AHEAD = 16
 const WRONG = 'other bytes arrived than were sent'
 
 export interface WorkOptions extends ArmWays, CopiesWork {
@@ -69,7 +69,7 @@ export class WorkProgram {
   }
 
   private run(seconds: number, flows = this.flows): Promise<void> {
-    const ahead = Math.ceil(PIECES_AHEAD / this.flows.length)
+    const ahead = Math.ceil(CHUNKS_AHEAD / this.flows.length)
     this.endAt = performance.now() + seconds * 1_000
     this.pending = ahead * flows.length
     this.bytes = 0
@@ -82,7 +82,7 @@ export class WorkProgram {
     })
   }
 
-  pieceDone(flow: WorkFlow): void {
+  chunkDone(flow: WorkFlow): void {
     this.bytes += PIECE_BYTES
     if (performance.now() < this.endAt) flow.pieces++
     else if (--this.pending === 0) this.settle(null)
@@ -126,7 +126,7 @@ class WorkFlow {
   readonly pump = (): void => {
     const { program, source, sink, answer } = this
     while (sink?.fill(answer, 0, 1) === 1) {
-      if (answer[0] === 0) program.pieceDone(this)
+      if (answer[0] === 0) program.chunkDone(this)
       else program.fail(WRONG)
     }
     for (let mp = this.held ?? this.read(); mp !== null; mp = this.read()) {
@@ -194,6 +194,6 @@ class WorkFlow {
       this.offset += wptr - rptr
     }
     freemsg(mp)
-    for (; done < Math.floor(this.offset / PIECE_BYTES); done++) program.pieceDone(this)
+    for (; done < Math.floor(this.offset / PIECE_BYTES); done++) program.chunkDone(this)
   }
 }

@@ -6,7 +6,7 @@ import { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { copiesByPlace } from '../harness/copy-counts.ts'
-import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer } from '../harness/peers.ts'
 import { PeerProcess } from '../harness/processes.ts'
 import {
@@ -238,9 +238,9 @@ const turns: RelayLoad = async (inside, times) => {
 /** The buffers take about a gigabyte. On a busy machine, filling them can keep a relay from answering for seconds. */
 async function untilFilled(host: PeerSite, { signal }: LoadTimes): Promise<void> {
   const loopbackBytes = async (): Promise<number> =>
-    Number(/\blo:\s*(\d+)/.exec(await outputIn(host, 'cat', ['/proc/net/dev'], PATIENCE_MS, signal))![1])
+    Number(/\blo:\s*(\d+)/.exec(await outputIn(host, 'cat', ['/proc/net/dev'], TIMEOUT_MS, signal))![1])
   let before = await loopbackBytes()
-  for (const end = performance.now() + PATIENCE_MS; performance.now() < end;) {
+  for (const end = performance.now() + TIMEOUT_MS; performance.now() < end;) {
     await delay(FILLED.ms)
     const now = await loopbackBytes()
     if (now - before < FILLED.bytes) return
@@ -289,7 +289,7 @@ async function unread(host: PeerSite, inside: PeerSite, times: LoadTimes, relay:
 
 async function runMs(host: PeerSite, [program, ...args]: string[], { signal }: LoadTimes): Promise<number> {
   const began = performance.now()
-  await outputIn(host, program!, args, PATIENCE_MS, signal)
+  await outputIn(host, program!, args, TIMEOUT_MS, signal)
   return performance.now() - began
 }
 
@@ -300,7 +300,7 @@ function startArm(host: PeerSite, { words, ...relay }: ExecRelay, hasCurl: boole
   const run: Arm['run'] = async times => {
     const [program, ...args] = [...words, '--', 'bash', '-c', ASK]
     const began = Date.now()
-    const answered = Number(await outputIn(host, program!, args, PATIENCE_MS, times.signal))
+    const answered = Number(await outputIn(host, program!, args, TIMEOUT_MS, times.signal))
     return {
       'run ms': await runMs(host, [...words, '--', 'true'], times),
       'first answer ms': answered - began,

@@ -1,7 +1,7 @@
 /** Checks that the data of a load has arrived. A benchmark that loses data fails, because its rate would mean nothing. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import { PATIENCE_MS } from './harness.ts'
+import { TIMEOUT_MS } from './harness.ts'
 
 export const wrongLength = (arrived: number, sent: number): StackError =>
   new StackError('ERR_PROTOCOL', `${arrived} of ${sent} bytes arrived`)
@@ -17,7 +17,7 @@ export function requireSameDigest({ sent, arrived }: Readonly<Record<'sent' | 'a
  * @param pendingBytes - returns the bytes that were written, and have not arrived
  * @throws StackError `ERR_TIMED_OUT`
  */
-export async function drain(pendingBytes: () => number, limitMs = PATIENCE_MS): Promise<void> {
+export async function drain(pendingBytes: () => number, limitMs = TIMEOUT_MS): Promise<void> {
   for (const end = performance.now() + limitMs; pendingBytes() > 0; await delay(1))
     if (performance.now() > end)
       throw new StackError('ERR_TIMED_OUT', `${pendingBytes()} bytes were sent, but did not arrive`)

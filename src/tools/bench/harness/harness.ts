@@ -10,11 +10,11 @@ export interface LoadTimes extends LoadSeconds {
 export const timesOf = ({ signal: _, ...times }: LoadTimes): LoadSeconds => times
 
 /** Time that a process may take beyond the duration of its load, in ms. */
-export const PATIENCE_MS = 15_000
+export const TIMEOUT_MS = 15_000
 
 /** Longest wait for the result of a load, in ms. */
 export function limitMsOf({ seconds, warmupSeconds }: LoadSeconds): number {
-  return Math.ceil((seconds + warmupSeconds) * 1_000) + PATIENCE_MS
+  return Math.ceil((seconds + warmupSeconds) * 1_000) + TIMEOUT_MS
 }
 
 /** A process of an arm. */

@@ -11,8 +11,8 @@ describe('bench/loads', () => {
     const slow = async (): Promise<void> => {
       nowMs += 30
     }
-    const told = await flight(slow, 1, { seconds: 0.02, warmupSeconds: 0 })
-    expect(told.perSecond).toBeCloseTo(1_000 / 30)
+    const reported = await flight(slow, 1, { seconds: 0.02, warmupSeconds: 0 })
+    expect(reported.perSecond).toBeCloseTo(1_000 / 30)
   })
 
   it('one call at a time: at least one is timed, however short the time is', async () => {

@@ -34,7 +34,7 @@ export const TRIAL_SECONDS = 0.2
 const SAMPLES_MIN = 6
 const SAMPLES_MAX = 1_000_000
 /** Calls between two clock reads. Reading the clock is a noticeable fraction of a call's cost. */
-const CALLS_PER_LOOK = 16
+const CALLS_PER_CHECK = 16
 /** Calls after which V8 has optimized their path, and the longest time for them, in ms. */
 const WARM_CALLS = 20_000
 const WARM_MS_MAX = 10_000
@@ -114,7 +114,7 @@ export async function flight(call: OneCall, inFlight: number, times: LoadSeconds
       const size = await call()
       calls++
       if (typeof size === 'number') bytes += size
-      else if (calls % CALLS_PER_LOOK !== 0) continue
+      else if (calls % CALLS_PER_CHECK !== 0) continue
       now = performance.now()
       // If the first clock read after the warm-up is already past the end, keep the warm-up's calls in the count.
       if (!isWarm && now >= begin && now < end) {

@@ -76,9 +76,9 @@ function makePair(site: BenchSite, label: string, prepare: (left: PeerSite) => v
     control.addAddress('veth0', `${RIGHT_KERNEL}/24`)
     control.addRoute({ to: '10.77.2.0/24', via: LEFT_KERNEL })
   })
-  for (const place of [left, right]) {
-    setSysctl(place.shim, place.namespace, 'net.ipv4.ip_forward', 1)
-    tuneKernel(place)
+  for (const peerSite of [left, right]) {
+    setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.ip_forward', 1)
+    tuneKernel(peerSite)
   }
   return { left, right }
 }

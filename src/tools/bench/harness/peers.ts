@@ -70,21 +70,21 @@ export interface PeerSite {
   readonly end?: End
 }
 
-/** Returns `place` pinned to the processor of `end`. */
-export const atEnd = (place: PeerSite, end: End): PeerSite => ({ ...place, end })
+/** Returns `peerSite` pinned to the processor of `end`. */
+export const atEnd = (peerSite: PeerSite, end: End): PeerSite => ({ ...peerSite, end })
 
 /**
  * Spawns a process in a namespace, which it inherits from the spawning thread.
- * @param place - null for this process's namespace
+ * @param peerSite - null for this process's namespace
  */
 export function spawnIn(
-  place: PeerSite | null,
+  peerSite: PeerSite | null,
   command: string,
   args: readonly string[],
   options: SpawnOptions,
 ): ChildProcess {
-  const begin = (): ChildProcess => spawn(...onProcessor(place?.end, command, args), options)
-  return place === null ? begin() : insideNamespace(place.shim, place.namespace, begin)
+  const begin = (): ChildProcess => spawn(...onProcessor(peerSite?.end, command, args), options)
+  return peerSite === null ? begin() : insideNamespace(peerSite.shim, peerSite.namespace, begin)
 }
 
 interface Ended {
@@ -100,14 +100,14 @@ export const endingOf = (code: number | null, signal: NodeJS.Signals | null): st
 
 /** Runs a program to completion. Kills it on timeout or when `signal` is aborted. */
 async function runIn(
-  place: PeerSite | null,
+  peerSite: PeerSite | null,
   command: string,
   args: readonly string[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Ended> {
   signal?.throwIfAborted()
-  const child = spawnIn(place, command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawnIn(peerSite, command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const kill = (): void => void child.kill('SIGKILL')
   let isLate = false
   const timer = setTimeout(() => {
@@ -138,13 +138,13 @@ async function readAllText(stream: NodeJS.ReadableStream): Promise<string> {
 
 /** Runs a program to completion. @returns its output @throws StackError `ERR_HOST` if it failed */
 export async function outputIn(
-  place: PeerSite | null,
+  peerSite: PeerSite | null,
   command: string,
   args: readonly string[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const { code, ending, stdout, stderr } = await runIn(place, command, args, timeoutMs, signal)
+  const { code, ending, stdout, stderr } = await runIn(peerSite, command, args, timeoutMs, signal)
   if (code === 0) return stdout
   const output = (stderr || stdout).trim().slice(-500)
   throw new StackError('ERR_HOST', `${command} ${ending}${output && `: ${output}`}`)
@@ -156,14 +156,20 @@ export async function outputIn(
  * @throws StackError `ERR_HOST` if it failed
  */
 export async function runPeer(
-  place: PeerSite | null,
+  peerSite: PeerSite | null,
   name: PeerProgram,
   args: readonly string[],
   times: LoadTimes,
 ): Promise<Record<string, number>> {
   const { seconds, warmupSeconds, signal } = times
   const all = [...args, `--seconds=${seconds}`, `--warmup=${warmupSeconds}`]
-  const { code, ending, stdout, stderr } = await runIn(place, peerPath(name), all, limitMsOf(times), signal)
+  const { code, ending, stdout, stderr } = await runIn(
+    peerSite,
+    peerPath(name),
+    all,
+    limitMsOf(times),
+    signal,
+  )
   const last = stdout.trim().split('\n').at(-1) ?? ''
   const reported: Record<string, number> = last.startsWith('{')
     ? JSON.parse(last, (_, value) => value ?? Number.NaN)
@@ -188,7 +194,7 @@ export interface PingResult {
  * @returns null if no ping(8) with flood mode is available
  */
 export async function floodPing(
-  place: PeerSite,
+  peerSite: PeerSite,
   address: string,
   count: number,
   signal?: AbortSignal,
@@ -196,7 +202,7 @@ export async function floodPing(
   const ping = findProgram(['ping'])
   if (ping === null) return null
   const args = ['-f', '-q', '-n', '-c', String(count), address]
-  const ended = await runIn(place, ping, args, 60_000 + count * 20, signal)
+  const ended = await runIn(peerSite, ping, args, 60_000 + count * 20, signal)
   const parsed = parsePing(ended.stdout)
   return parsed === null ? null : { address, ...parsed }
 }

@@ -26,7 +26,7 @@ const STDERR_TAIL_BYTES = 2_000
 
 export abstract class BenchProcess implements ArmProcess {
   protected child: ChildProcess | null = null
-  private said = ''
+  private stderrText = ''
   private ended: Promise<void> = Promise.resolve()
 
   get pid(): number {
@@ -37,9 +37,9 @@ export abstract class BenchProcess implements ArmProcess {
 
   protected begun(child: ChildProcess): ChildProcess {
     this.child = child
-    this.said = ''
+    this.stderrText = ''
     child.stderr?.setEncoding('utf8').on('data', chunk => {
-      this.said = (this.said + chunk).slice(-STDERR_TAIL_BYTES)
+      this.stderrText = (this.stderrText + chunk).slice(-STDERR_TAIL_BYTES)
     })
     return child
   }
@@ -49,8 +49,8 @@ export abstract class BenchProcess implements ArmProcess {
     const controller = new AbortController()
     const { signal } = controller
     const fail = (text: string): never => {
-      const said = this.said.trim() || 'it said nothing'
-      throw new StackError('ERR_HOST', `a process of the measurement ${text}: ${said}`)
+      const output = this.stderrText.trim() || 'it said nothing'
+      throw new StackError('ERR_HOST', `a process of the measurement ${text}: ${output}`)
     }
     const ended = once(this.child!, 'exit', { signal }).then(([code, by]) => fail(endingOf(code, by)))
     const late = once(AbortSignal.timeout(timeoutMs), 'abort', { signal }).then(() => fail('does not answer'))
@@ -102,7 +102,7 @@ abstract class AskedProcess<Question extends object | string> extends BenchProce
 
 /** Runs a program of `dist/`, with its options as the only argument. */
 export class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
-  private readonly place: PeerSite | null
+  private readonly peerSite: PeerSite | null
   private readonly program: string
   private readonly options: object
   private readonly startTimeoutMs: number
@@ -111,49 +111,56 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
   /** Derives the program's variables from those of this process, at each start. */
   environment = (inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv => inherited
 
-  /** @param place - null for this process's namespace */
-  constructor(place: PeerSite | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
+  /** @param peerSite - null for this process's namespace */
+  constructor(
+    peerSite: PeerSite | null,
+    program: string,
+    options: object,
+    startTimeoutMs = START_TIMEOUT_MS,
+  ) {
     super()
-    this.place = place
+    this.peerSite = peerSite
     this.program = program
     this.options = options
     this.startTimeoutMs = startTimeoutMs
   }
 
   async start(): Promise<void> {
-    const { place, program, options } = this
+    const { peerSite, program, options } = this
     const begin = (): ChildProcess =>
       fork(compiledFile(program), [JSON.stringify(options)], {
         execArgv: [...process.execArgv, STAYS_WARM, ...this.flags],
         env: this.environment(process.env),
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       })
-    const child = this.begun(place === null ? begin() : insideNamespace(place.shim, place.namespace, begin))
+    const child = this.begun(
+      peerSite === null ? begin() : insideNamespace(peerSite.shim, peerSite.namespace, begin),
+    )
     await this.answer(this.startTimeoutMs)
-    if (place?.end !== undefined) moveTo(place.end, child.pid!)
+    if (peerSite?.end !== undefined) moveTo(peerSite.end, child.pid!)
   }
 }
 
 /** Runs `src/entry/bench-end.ts`: a Putnext stack, or Node on kernel sockets. */
 export class EndProcess extends MeasuringProcess<EndQuestion> {
-  constructor(place: PeerSite | null, options: EndOptions) {
-    super(place, 'bench/end.js', options)
+  constructor(peerSite: PeerSite | null, options: EndOptions) {
+    super(peerSite, 'bench/end.js', options)
   }
 }
 
 /** A third-party server that reports readiness in its log file. */
 export class LoggingProcess extends BenchProcess {
-  private readonly place: PeerSite
+  private readonly peerSite: PeerSite
   private readonly command: readonly string[]
   private readonly ready: { readonly file: string; readonly text: string }
 
   constructor(
-    place: PeerSite,
+    peerSite: PeerSite,
     command: readonly string[],
     ready: { readonly file: string; readonly text: string },
   ) {
     super()
-    this.place = place
+    this.peerSite = peerSite
     this.command = command
     this.ready = ready
   }
@@ -162,7 +169,7 @@ export class LoggingProcess extends BenchProcess {
     const [program = '', ...args] = this.command
     const { file, text } = this.ready
     rmSync(file, { force: true })
-    this.begun(spawnIn(this.place, program, args, { stdio: ['ignore', 'ignore', 'pipe'] }))
+    this.begun(spawnIn(this.peerSite, program, args, { stdio: ['ignore', 'ignore', 'pipe'] }))
     let isWaiting = true
     const isReady = async (): Promise<void> => {
       while (isWaiting && !(existsSync(file) && readFileSync(file, 'utf8').includes(text)))
@@ -193,7 +200,7 @@ interface NodeProcessOptions {
   /** Pins the node to the processor of this end. By default the scheduler decides. */
   readonly end?: End
   /** The namespace to run in; this process's by default. */
-  readonly place?: PeerSite
+  readonly peerSite?: PeerSite
 }
 
 /** A real `putnext node run` with its control port, and a preloaded probe that reports heap usage. */
@@ -208,7 +215,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
   }
 
   async start(): Promise<void> {
-    const { config, directory, program = compiledFile('cli/main.js'), end, place } = this.options
+    const { config, directory, program = compiledFile('cli/main.js'), end, peerSite } = this.options
     const file = join(directory, 'node.yaml')
     // JSON is YAML, too.
     writeFileSync(file, JSON.stringify({ ...config, control: this.control.path }))
@@ -217,7 +224,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
     const stdio = ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'] as const
     const begin = (): ChildProcess => spawn(process.execPath, [STAYS_WARM, ...args], { stdio: [...stdio] })
     const child = this.begun(
-      place === undefined ? begin() : insideNamespace(place.shim, place.namespace, begin),
+      peerSite === undefined ? begin() : insideNamespace(peerSite.shim, peerSite.namespace, begin),
     )
     await this.orEnd(once(child.stdio[READY_FD] as NodeJS.ReadableStream, 'data'))
     if (end !== undefined) moveTo(end, child.pid!)
@@ -244,7 +251,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
  * line.
  */
 export class PeerProcess extends BenchProcess {
-  private readonly place: PeerSite | null
+  private readonly peerSite: PeerSite | null
   private readonly command: string
   private readonly args: readonly string[]
   private readonly ready: () => void
@@ -252,13 +259,13 @@ export class PeerProcess extends BenchProcess {
 
   /** @param ready - called once the peer is running and any device it creates exists */
   constructor(
-    place: PeerSite | null,
+    peerSite: PeerSite | null,
     name: PeerProgram | 'iperf3' | 'node',
     args: readonly string[],
     ready = (): void => {},
   ) {
     super()
-    this.place = place
+    this.peerSite = peerSite
     this.command = name === 'node' ? process.execPath : name === 'iperf3' ? name : peerPath(name)
     this.args = args
     this.ready = ready
@@ -266,7 +273,7 @@ export class PeerProcess extends BenchProcess {
 
   async start(): Promise<void> {
     const child = this.begun(
-      spawnIn(this.place, this.command, this.args, { stdio: ['ignore', 'pipe', 'pipe'] }),
+      spawnIn(this.peerSite, this.command, this.args, { stdio: ['ignore', 'pipe', 'pipe'] }),
     )
     this.reported = ''
     const line = new Promise<void>((resolve, reject) => {

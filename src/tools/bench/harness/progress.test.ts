@@ -4,11 +4,11 @@ import { BenchProgress, timeText } from './progress.ts'
 describe('bench/progress', () => {
   it('guesses until a step is done, then goes by what steps took', () => {
     let now = 0
-    const said: string[] = []
+    const output: string[] = []
     const progress = new BenchProgress(
       Array(4).fill({ kind: 'load', ms: 5_000 }),
       20_000,
-      text => said.push(text),
+      text => output.push(text),
       () => now,
     )
     progress.say('one')
@@ -17,7 +17,7 @@ describe('bench/progress', () => {
     progress.say('two')
     now = 95_000
     progress.say('still two')
-    expect(said).toEqual([
+    expect(output).toEqual([
       '[0/4] one (about 20 s left)',
       '[1/4] two (about 30 s left)',
       '[1/4] still two (about 0 s left)',
@@ -26,17 +26,17 @@ describe('bench/progress', () => {
 
   it('a slow start says nothing about the loads, and optional steps end with the time', () => {
     let now = 0
-    let said = ''
+    let output = ''
     const loads = Array(10).fill({ kind: 'load', ms: 1_000, isOptional: true })
-    const say = (text: string): void => {
-      said = text
+    const print = (text: string): void => {
+      output = text
     }
-    const progress = new BenchProgress([{ kind: 'start', ms: 1_000 }, ...loads], 30_000, say, () => now)
+    const progress = new BenchProgress([{ kind: 'start', ms: 1_000 }, ...loads], 30_000, print, () => now)
     const after = (ms: number): string => {
       now += ms
       progress.step()
       progress.say('')
-      return said
+      return output
     }
     expect(after(9_000)).toContain('about 10 s')
     expect(after(2_000)).toContain('about 18 s')

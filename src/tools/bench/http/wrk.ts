@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
+import { type LoadTimes, TIMEOUT_MS } from '../harness/harness.ts'
 import { unlessStarved } from '../harness/loads.ts'
 import { type PeerSite, spawnIn } from '../harness/peers.ts'
 
@@ -21,29 +21,29 @@ export function requireWrk(): void {
  * Warms up, then measures. @returns answered requests per second @throws StackError `ERR_HOST` if any request failed
  */
 export async function runWrk(
-  place: PeerSite,
+  peerSite: PeerSite,
   url: string,
   connections: number,
   { seconds, warmupSeconds, isTrial, signal }: LoadTimes,
 ): Promise<number> {
   const args = ['-t', '1', '-c', String(connections), url]
   // In parts, since V8 drops compiled code when the first connections end.
-  for (let left = warmupSeconds; left > 0; left--) await wrkOutput(place, args, Math.min(1, left), signal)
+  for (let left = warmupSeconds; left > 0; left--) await wrkOutput(peerSite, args, Math.min(1, left), signal)
   // A cold server may answer nothing in a part of a second.
-  const text = await wrkOutput(place, args, warmupSeconds > 0 ? seconds : Math.ceil(seconds), signal)
+  const text = await wrkOutput(peerSite, args, warmupSeconds > 0 ? seconds : Math.ceil(seconds), signal)
   return unlessStarved(parseWrk(text), { seconds, warmupSeconds, isTrial }).perSecond
 }
 
 /** wrk accepts only whole seconds. But once it has printed a line, SIGINT makes it report at the next tenth. */
 async function wrkOutput(
-  place: PeerSite,
+  peerSite: PeerSite,
   args: readonly string[],
   seconds: number,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const child = spawnIn(place, 'stdbuf', ['-oL', 'wrk', '-d', `${Math.ceil(seconds)}s`, ...args], {
+  const child = spawnIn(peerSite, 'stdbuf', ['-oL', 'wrk', '-d', `${Math.ceil(seconds)}s`, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: Math.ceil(seconds) * 1_000 + PATIENCE_MS,
+    timeout: Math.ceil(seconds) * 1_000 + TIMEOUT_MS,
     killSignal: 'SIGKILL',
     signal,
   })

@@ -15,7 +15,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { parseRate, parseTime } from '../../../stack/base/text/units.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { insideNamespace } from '../../../stack/host/namespace.ts'
-import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer, spawnIn } from '../harness/peers.ts'
 import { endChild } from '../harness/processes.ts'
 import {
@@ -188,7 +188,7 @@ async function download<T>(
   sender.on('error', error => listener.emit('error', error))
   let receiver: ChildProcess | undefined
   try {
-    const [socket] = (await once(listener, 'connection', { signal: AbortSignal.timeout(PATIENCE_MS) })) as [
+    const [socket] = (await once(listener, 'connection', { signal: AbortSignal.timeout(TIMEOUT_MS) })) as [
       Socket,
     ]
     // Node's sockets allocate for each read, and would be the bottleneck.
@@ -213,7 +213,7 @@ async function nextArrival(
   { signal }: LoadTimes,
 ): Promise<{ ms: number; bytes: number }> {
   const read = (): number => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1])
-  const [before, end] = [read(), performance.now() + PATIENCE_MS]
+  const [before, end] = [read(), performance.now() + TIMEOUT_MS]
   while (performance.now() < end) {
     await setTimeout(1)
     signal?.throwIfAborted()

@@ -8,8 +8,8 @@ import { NULL_MODULES, OWN_MODULES } from './null-modules.ts'
 
 describe('bench/modules', () => {
   it('prices every number of modules and every call, and decides nothing with too few rounds', async () => {
-    const said: string[] = []
-    const report = await run({ rounds: 2, seconds: 0.005, onProgress: text => said.push(text) })
+    const output: string[] = []
+    const report = await run({ rounds: 2, seconds: 0.005, onProgress: text => output.push(text) })
     expect(report.points.map(({ modules }) => modules)).toEqual([0, 1, 2, 4, 8, 16])
     for (const { nanoseconds } of report.points) {
       expect(nanoseconds.samples).toHaveLength(2)
@@ -19,7 +19,7 @@ describe('bench/modules', () => {
     expect(report.slope.samples).toHaveLength(2)
     expect(report.requirements.map(({ verdict }) => verdict)).toEqual(['unclear', 'unclear'])
     expect(report.warnings).toContain('2 rounds decide nothing: take at least 5')
-    expect(said.at(-1)).toMatch(/^\[\d+\/\d+\] own modules, round 2 of 2: .* \(about \d+ s left\)$/)
+    expect(output.at(-1)).toMatch(/^\[\d+\/\d+\] own modules, round 2 of 2: .* \(about \d+ s left\)$/)
     expect(runText(runOf(report))).toMatch(
       /through 1 module .*each module +-?[0-9.]+ .*each module of your own +-?\d/s,
     )

@@ -45,15 +45,20 @@ const nameOf = ({ on, count }: Omit<Server, 'kind'>): string => `${on}${count}`
 
 function nodeOf(
   site: BenchSite,
-  place: PeerSite,
+  peerSite: PeerSite,
   label: string,
   processors: number,
   args: string[],
 ): ArmProcess {
   const directory = join(site.directory, label)
   mkdirSync(directory)
-  const { peer } = pairStack(place, 'right')
-  const link = { name: TUN, driver: 'tun' as const, netns: place.namespace, addresses: [`${RIGHT_STACK}/24`] }
+  const { peer } = pairStack(peerSite, 'right')
+  const link = {
+    name: TUN,
+    driver: 'tun' as const,
+    netns: peerSite.namespace,
+    addresses: [`${RIGHT_STACK}/24`],
+  }
   return new NodeProcess({
     directory,
     config: {

@@ -51,21 +51,23 @@ export function changedPlaces(before: CopyProfile, after: CopyProfile, sourceOf:
   // Leaving out the many tiny places bounds the search.
   const notable = ({ places }: CopyProfile): Set<ProfiledPlace> =>
     new Set(places.filter(place => amount(place) >= least / 10))
-  const [olds, news] = [notable(before), notable(after)]
+  const [olds, update] = [notable(before), notable(after)]
   const pairs: ChangedPlace[] = []
   for (const isSame of signs)
     for (const old of olds) {
-      const found = [...news].find(one => one.kind === old.kind && one.name === old.name && isSame(old, one))
+      const found = [...update].find(
+        one => one.kind === old.kind && one.name === old.name && isSame(old, one),
+      )
       if (found === undefined) continue
       pairs.push({ before: old, after: found })
       olds.delete(old)
-      news.delete(found)
+      update.delete(found)
     }
   const change = (pair: ChangedPlace): number => distance(pair.before, pair.after)
   return [
     ...pairs,
     ...[...olds].map(place => ({ before: place, after: null })),
-    ...[...news].map(place => ({ before: null, after: place })),
+    ...[...update].map(place => ({ before: null, after: place })),
   ]
     .filter(pair => change(pair) >= least)
     .sort((one, other) => change(other) - change(one))

@@ -35,11 +35,11 @@ export interface FigureChange {
 
 export function changeOf(figure: RunFigure, beforeRuns: Runs, afterRuns: Runs): FigureChange {
   const { risk, resolution } = FIGURES[figure]
-  const [olds, news] = [beforeRuns.map(run => run[figure]), afterRuns.map(run => run[figure])]
-  const { medianOfRatios: ratio, samples } = compare(news, olds)
+  const [olds, update] = [beforeRuns.map(run => run[figure]), afterRuns.map(run => run[figure])]
+  const { medianOfRatios: ratio, samples } = compare(update, olds)
   const interval = intervalOf(samples, risk)
   const [low, high] = interval ?? [1, 1]
-  const isResolved = Math.abs(median(news.map((value, round) => value - olds[round]!))) >= resolution
+  const isResolved = Math.abs(median(update.map((value, round) => value - olds[round]!))) >= resolution
   const verdict = !isResolved ? 'unclear' : high < 1 ? 'less' : low > 1 ? 'more' : 'unclear'
-  return { before: median(olds), after: median(news), ratio, interval, verdict }
+  return { before: median(olds), after: median(update), ratio, interval, verdict }
 }

@@ -133,25 +133,25 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
   try {
     const cpuBeforeMs = endedChildrenMs()
     const begun = performance.now()
-    const { keeper, program } = startInGuest(holder, [], ['/bin/sh', '-c', command], {
+    const { helper, program } = startInGuest(holder, [], ['/bin/sh', '-c', command], {
       env,
       cwd: '.',
       stdio: [input, 'ignore', 'pipe'],
     })
-    let said = ''
+    let output = ''
     let hasCrashed = false
     const stderr = program.stderr!.setEncoding('utf8')
     stderr.on('data', text => {
-      hasCrashed ||= CRASH.test(said + text)
-      said = (said + text).slice(-STDERR_CHARACTERS)
+      hasCrashed ||= CRASH.test(output + text)
+      output = (output + text).slice(-STDERR_CHARACTERS)
     })
-    const watch = new ProcessWatch(keeper.pid)
+    const watch = new ProcessWatch(helper.pid)
     const exit = await endOf(program.exited, settings)
     const elapsedMs = performance.now() - begun
     const isSettled = exit?.status === 0 && (await watch.settles(SETTLE_MS, signal))
     watch.close()
     const peakBytes = performance.now() - begun < SAMPLED_MIN_MS ? Number.NaN : watch.peakBytes
-    await keeper.close()
+    await helper.close()
     const cpuMs = endedChildrenMs() - cpuBeforeMs
     await Promise.race([finished(stderr).catch(() => {}), delay(STDERR_WAIT_MS, null, { ref: false })])
     stderr.destroy()
@@ -164,7 +164,7 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
     const end = { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime }
     const fault = faultOf(end, timeoutMs)
     if (fault !== null) {
-      const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoted(said)}`
+      const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoted(output)}`
       throw new StackError('ERR_HOST', message, { hint: fault.hint })
     }
     return { cpuMs, elapsedMs, peakBytes, cpuMsByProcess: cpuMsByName, leftRunning }

@@ -11,21 +11,21 @@ const texts = (...given: Parameters<typeof axisOf>): string[] =>
 describe('bench/report/axis', () => {
   it('is linear from 0 unless that hides the small ones', () => {
     expect(texts([3, 20], [0, 300])).toEqual(['0', '5', '10', '15', '20'])
-    expect(axisOf([3, 20], [0, 100]).place(0)).toBe(0)
-    expect(axisOf([3, 20], [0, 100]).place(20)).toBe(100)
+    expect(axisOf([3, 20], [0, 100]).position(0)).toBe(0)
+    expect(axisOf([3, 20], [0, 100]).position(20)).toBe(100)
     const log = axisOf([1, 10, 100], [0, 100])
-    expect([1, 10, 100].map(value => Math.round(log.place(value)))).toEqual([0, 50, 100])
+    expect([1, 10, 100].map(value => Math.round(log.position(value)))).toEqual([0, 50, 100])
   })
 
   it('a log axis has a place for 0, before all others', () => {
     const axis = axisOf([0, 10, 1_000], [100, 400], { log: true })
-    expect(axis.place(0)).toBe(100)
-    expect(axis.place(10)).toBeGreaterThan(120)
-    expect(axis.place(1_000)).toBeCloseTo(400)
+    expect(axis.position(0)).toBe(100)
+    expect(axis.position(10)).toBeGreaterThan(120)
+    expect(axis.position(1_000)).toBeCloseTo(400)
     expect(axis.ticks[0]).toEqual({ at: 100, text: '0' })
     const upwards = axisOf([0, 10, 1_000], [400, 100], { log: true })
-    expect(upwards.place(0)).toBe(400)
-    expect(upwards.place(10)).toBeLessThan(380)
+    expect(upwards.position(0)).toBe(400)
+    expect(upwards.position(10)).toBeLessThan(380)
   })
 
   it('one value alone, none above 0, or none that has a place still has an axis', () => {
@@ -42,19 +42,19 @@ describe('bench/report/axis', () => {
       [1, Number.MAX_VALUE],
     ])
       for (const log of [undefined, true, false]) {
-        const { place, ticks } = axisOf(values, [0, 100], log === undefined ? {} : { log })
+        const { position, ticks } = axisOf(values, [0, 100], log === undefined ? {} : { log })
         expect(ticks.length).toBeGreaterThan(0)
         expect(ticks.length).toBeLessThan(1_000)
         for (const { at } of ticks) expect(Number.isFinite(at)).toBe(true)
-        expect(Number.isFinite(place(1))).toBe(true)
+        expect(Number.isFinite(position(1))).toBe(true)
       }
   })
 
   it('texts of ticks do not run into each other, and decades have theirs', () => {
     const sizes = [64, 256, 1_024, 4_096, 16_384, 65_536, 262_144, 1_048_576]
-    const told = texts(sizes, [0, 170], { log: true, at: sizes, text: bytesText })
-    expect(told).toHaveLength(8)
-    expect(told.filter(text => text !== '').length).toBeLessThan(6)
+    const reported = texts(sizes, [0, 170], { log: true, at: sizes, text: bytesText })
+    expect(reported).toHaveLength(8)
+    expect(reported.filter(text => text !== '').length).toBeLessThan(6)
     expect(texts([0.02, 90], [90, 0], { log: true }).filter(text => text !== '')).toEqual([
       '0.1',
       '1',

@@ -135,13 +135,13 @@ describe('bench/compare', () => {
       comparisons: comparisons.map((one, i) => (i === 0 ? { ...one, verdict: 'unclear' as const } : one)),
       requirements: requirements.slice(1),
     }
-    const told = compareRuns(SAMPLE, moved, { names: NAMES })
-    expect(told.conclusions).toEqual([
+    const reported = compareRuns(SAMPLE, moved, { names: NAMES })
+    expect(reported.conclusions).toEqual([
       { name: `b over a: ${comparisons[0]!.step}`, a: 'faster', b: 'unclear' },
     ])
-    expect(told.onlyInA.length).toBeGreaterThan(5)
-    expect(told.onlyInB).toEqual([])
-    expect(comparisonText(told, false)).toMatch(
+    expect(reported.onlyInA.length).toBeGreaterThan(5)
+    expect(reported.onlyInB).toEqual([])
+    expect(comparisonText(reported, false)).toMatch(
       /mapped-port over daemon: .*Only in A: 65536 bytes: daemon, /s,
     )
   })

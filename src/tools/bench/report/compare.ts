@@ -156,16 +156,16 @@ export function changeOf(a: Summary, b: Summary, better: Better, tolerance: numb
 
 function warningsOf(a: BenchReport, b: BenchReport): string[] {
   const warnings: string[] = []
-  const say = (what: string, one: unknown, other: unknown): void => {
+  const print = (what: string, one: unknown, other: unknown): void => {
     if (one !== other) warnings.push(`${what} differ: ${one} and ${other}`)
   }
-  say('the CPU models', a.machine.processor, b.machine.processor)
-  say('the numbers of CPUs', a.machine.processors, b.machine.processors)
-  say('the kernels', a.machine.kernel, b.machine.kernel)
-  say('the versions of Node', a.machine.node, b.machine.node)
-  say('the seconds of a measurement', a.seconds, b.seconds)
-  if ('mode' in a && 'mode' in b) say('the modes', a.mode, b.mode)
-  if (isCopies(a) && isCopies(b)) say('the sizes of messages', a.messageBytes, b.messageBytes)
+  print('the CPU models', a.machine.processor, b.machine.processor)
+  print('the numbers of CPUs', a.machine.processors, b.machine.processors)
+  print('the kernels', a.machine.kernel, b.machine.kernel)
+  print('the versions of Node', a.machine.node, b.machine.node)
+  print('the seconds of a measurement', a.seconds, b.seconds)
+  if ('mode' in a && 'mode' in b) print('the modes', a.mode, b.mode)
+  if (isCopies(a) && isCopies(b)) print('the sizes of messages', a.messageBytes, b.messageBytes)
   for (const [name, { machine, rounds }] of [['A', a] as const, ['B', b] as const]) {
     if (machine.busy)
       warnings.push(`the machine of ${name} was busy when it began (load ${machine.load.toFixed(1)})`)

@@ -66,8 +66,8 @@ function delayPanel(flows: readonly Styled[]): string[] {
     heading(DELAY_SPAN[0], 'throughput, Mbit/s'),
     ...axesMarks(across, up, [...DELAY_SPAN, PANEL_HEIGHT], 'round trip, ms'),
     ...flows.flatMap(({ rttMs, rtt95Ms, bitsPerSecond, style }) => {
-      const [x, y] = [across.place(rttMs), up.place(bitsPerSecond / 1e6)]
-      return [line(x, y, across.place(rtt95Ms), y, `whisker t${style.tone}`), mark(x, y, style)]
+      const [x, y] = [across.position(rttMs), up.position(bitsPerSecond / 1e6)]
+      return [line(x, y, across.position(rtt95Ms), y, `whisker t${style.tone}`), mark(x, y, style)]
     }),
   ]
 }
@@ -83,7 +83,7 @@ function windowPanel(flows: readonly Styled[], seconds: number): string[] {
     ...axesMarks(across, up, [...WINDOW_SPAN, PANEL_HEIGHT], 'time, s'),
     ...flows.map(({ windowBytes, style }) => {
       const points = windowBytes.map((bytes, i) =>
-        [across.place(((i + 1) * seconds) / windowBytes.length), up.place(bytes / 1_024)].map(units),
+        [across.position(((i + 1) * seconds) / windowBytes.length), up.position(bytes / 1_024)].map(units),
       )
       return element('path', {
         d: `M${points.join('L')}`,

@@ -55,8 +55,8 @@ const BY_ARM: readonly (readonly [
 
 export function copiesFigures(result: CopiesResult): ReportFigure[] {
   const run = runOf(result)
-  const [throughput, ...others] = BY_ARM.map(([id, title, drawn, told]) =>
-    armFigure(result, run, id, title, drawn, told),
+  const [throughput, ...others] = BY_ARM.map(([id, title, drawn, reported]) =>
+    armFigure(result, run, id, title, drawn, reported),
   )
   const notes = cacheNotes(result)
   return [
@@ -106,8 +106,8 @@ const COPIED_BY_PLACE = ['copiedStack', 'copiedEdge', 'copiedIpc', 'copiedIpcKer
 /** The stack's counters. They would show too few copies for the user's arms, so those are left out. */
 function copiedFigure(result: CopiesResult): ReportFigure {
   const builtIn = { ...result, arms: result.arms.filter(({ id }) => !isUsers(id)) }
-  const figure = (drawn: readonly CopiesFigure[], told: readonly CopiesFigure[]): ReportFigure =>
-    armFigure(builtIn, runOf(builtIn), 'copied', 'Bytes copied for each byte delivered', drawn, told)
+  const figure = (drawn: readonly CopiesFigure[], reported: readonly CopiesFigure[]): ReportFigure =>
+    armFigure(builtIn, runOf(builtIn), 'copied', 'Bytes copied for each byte delivered', drawn, reported)
   // Results of early releases lack the sum.
   const hasSum = builtIn.arms.some(({ figures }) => 'copiedUser' in figures)
   return { ...figure([], COPIED_BY_PLACE), plots: figure([hasSum ? 'copiedUser' : 'copiedStack'], []).plots }

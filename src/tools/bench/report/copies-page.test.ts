@@ -91,10 +91,10 @@ describe('bench/report/copies-page', () => {
 
   it('text of the result is text of the page, not markup', () => {
     const hostile = '</script><b onclick="x">&'
-    const told = copiesPage({ ...SAMPLE, warnings: [hostile], commands: [hostile] })
-    expect(told).not.toContain('<b onclick')
-    expect(told.match(/<\/script>/g)).toHaveLength(1)
-    expect(told).toContain('&lt;/script&gt;&lt;b onclick=&quot;x&quot;&gt;&amp;')
+    const reported = copiesPage({ ...SAMPLE, warnings: [hostile], commands: [hostile] })
+    expect(reported).not.toContain('<b onclick')
+    expect(reported.match(/<\/script>/g)).toHaveLength(1)
+    expect(reported).toContain('&lt;/script&gt;&lt;b onclick=&quot;x&quot;&gt;&amp;')
   })
 
   it('a run without root has fewer arms and figures, and the page says which are missing', () => {
@@ -105,11 +105,11 @@ describe('bench/report/copies-page', () => {
     const missing = [{ id: 'a' as const, title: 'a daemon', reason: 'needs root' }]
     const series = SAMPLE.series.filter(({ id }) => id === 'modules')
     const small = { ...SAMPLE, mode: 'wire' as const, arms, missing, series, crossover: null, operations: [] }
-    const told = copiesPage(small)
-    expect(ids(told)).toEqual(['throughput-gbitPerSecond', 'modules'])
-    expect(told).toContain('Not measured: daemon: needs root')
-    expect(told).toContain('no device')
-    expect(told.replace(/<script[\s\S]*/, '')).not.toMatch(/NaN|Infinity|undefined/)
+    const reported = copiesPage(small)
+    expect(ids(reported)).toEqual(['throughput-gbitPerSecond', 'modules'])
+    expect(reported).toContain('Not measured: daemon: needs root')
+    expect(reported).toContain('no device')
+    expect(reported.replace(/<script[\s\S]*/, '')).not.toMatch(/NaN|Infinity|undefined/)
   })
 
   it('nothing measured is a page, too', () => {

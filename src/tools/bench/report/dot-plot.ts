@@ -66,23 +66,23 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
       line(at, top - 4, at, bottom, 'grid'),
       ...(text === '' ? [] : [textAt(at, bottom + 16, text, 'middle', 'tick')]),
     ]),
-    ...(isRatio ? [line(axis.place(1), top - 4, axis.place(1), bottom, 'equal')] : []),
+    ...(isRatio ? [line(axis.position(1), top - 4, axis.position(1), bottom, 'equal')] : []),
     line(left, bottom, right, bottom, 'axis'),
     textAt((left + right) / 2, bottom + 36, axisTitle(meaning, axis, better), 'middle', 'axis-title'),
     element('g', { class: 'legend' }, ...legend(bottom + FOOT - 10, isRatio)),
     ...placed.flatMap(row => {
       const first = row.y - ((row.lines.length - 1) * LINE_HEIGHT) / 2 + 4
-      const places = row.rounds.map(axis.place)
+      const positions = row.rounds.map(axis.position)
       const label = row.lines.map((text, i) =>
         textAt(left - GAP, first + i * LINE_HEIGHT, text, 'end', 'label'),
       )
       const drawn =
-        places.length === 0
+        positions.length === 0
           ? []
           : [
-              line(Math.min(...places), row.y, Math.max(...places), row.y, 'whisker t0'),
-              ...places.map(x => dot(x, row.y)),
-              mark(axis.place(row.middle), row.y, PLAIN),
+              line(Math.min(...positions), row.y, Math.max(...positions), row.y, 'whisker t0'),
+              ...positions.map(x => dot(x, row.y)),
+              mark(axis.position(row.middle), row.y, PLAIN),
             ]
       return [...label, textAt(WIDTH, row.y + 4, row.number, 'end', 'value'), ...drawn]
     }),

@@ -69,7 +69,7 @@ export function linePlot({ id, title, panels, x, y }: LinePlot): string {
       {},
       textAt(left, top - 12, panel.title, 'start', 'panel-title'),
       ...axesMarks(across, up, [left, right, bottom], x.title),
-      ...panel.series.flatMap(series => seriesMarks(series, across.place, up.place)),
+      ...panel.series.flatMap(series => seriesMarks(series, across.position, up.position)),
       ...keyMarks(panel, right + 16, top),
     )
   })

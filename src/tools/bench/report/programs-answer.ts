@@ -103,7 +103,7 @@ function payloadsDiffer({ before, after }: ProgramComparison): boolean {
 
 function notesOf(comparison: ProgramComparison, cwd: string): string[] {
   const { changes, machine, warnings } = comparison
-  const [olds = [], news = []] = SIDES.map(side => programNotes(comparison[side], cwd))
+  const [olds = [], update = []] = SIDES.map(side => programNotes(comparison[side], cwd))
   const shortestMs = Math.min(changes.cpuMs.before, changes.cpuMs.after)
   const changed = comparison.places.flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
   const meanings = meaningLines(changed, comparison.before.profile)
@@ -114,10 +114,10 @@ function notesOf(comparison: ProgramComparison, cwd: string): string[] {
           'The payloads differ, so the programs may not do the same work. Times and memory are for a whole run.',
         ]
       : []),
-    ...olds.filter(note => news.includes(note)),
+    ...olds.filter(note => update.includes(note)),
     'Times and memory cover all that a command starts, including a client or load generator, and nothing else.',
-    ...olds.filter(note => !news.includes(note)).map(note => `Before: ${note}`),
-    ...news.filter(note => !olds.includes(note)).map(note => `After: ${note}`),
+    ...olds.filter(note => !update.includes(note)).map(note => `Before: ${note}`),
+    ...update.filter(note => !olds.includes(note)).map(note => `After: ${note}`),
     ...(shortestMs < SHORT_RUN_MS
       ? [
           `A run takes only ${secondsText(shortestMs)} of CPU time. The program's start is a large part of that, and hides part of a change.`,

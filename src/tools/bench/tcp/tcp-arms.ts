@@ -7,7 +7,7 @@ import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import type { EndCopies, EndUsed } from '../end/end-types.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
 import { requireSameDigest } from '../harness/arrival.ts'
-import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
 import {
   ensurePair,
   LEFT_STACK,
@@ -48,18 +48,18 @@ export const checkedStream = (sender: EndProcess): Pick<Arm, 'run' | 'verify'> =
     const { bytes, seconds } = await sendFrom(sender, times, 1, true)
     return { 'Gbit/s': gbitOf(bytes, seconds) }
   },
-  verify: async () => requireSameDigest(await sender.ask({ ask: 'check' }, PATIENCE_MS * 2)),
+  verify: async () => requireSameDigest(await sender.ask({ ask: 'check' }, TIMEOUT_MS * 2)),
 })
 
 /** Runs bulk transfers in both directions and ping-pong, from kernel sockets to the far end. */
 async function bulkLoads(
-  place: PeerSite,
+  peerSite: PeerSite,
   address: string,
   times: LoadTimes,
   offload = true,
 ): Promise<Record<string, number>> {
   const load = (mode: string, port: number, ...flags: string[]) =>
-    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, address, String(port), ...flags], times)
+    runPeer(atEnd(peerSite, 'near'), 'tcp-load', [mode, address, String(port), ...flags], times)
   const into = await load('send', PORT_DISCARD)
   // A reader that keeps up is woken for each large segment, and then the host's wake-ups decide the rate.
   // Without `--whole`, the sender could pay for a wake-up per segment, and the rate would vary by half between rounds.
@@ -74,33 +74,33 @@ async function bulkLoads(
 }
 
 /** Runs `tun-tcp`, the minimal TCP endpoint on the device. */
-export const tunTcp = (site: BenchSite, place: PeerSite, ...args: readonly string[]): PeerProcess =>
-  new PeerProcess(atEnd(place, 'far'), 'tun-tcp', [TUN, FAR, `--linger=${LINGER_US}`, ...args], () =>
-    site.bringUp(place, `${NEAR}/24`),
+export const tunTcp = (site: BenchSite, peerSite: PeerSite, ...args: readonly string[]): PeerProcess =>
+  new PeerProcess(atEnd(peerSite, 'far'), 'tun-tcp', [TUN, FAR, `--linger=${LINGER_US}`, ...args], () =>
+    site.bringUp(peerSite, `${NEAR}/24`),
   )
 
 /** A namespace with a device in it. */
-export function devicePlace(site: BenchSite, label: string): PeerSite {
-  const place = site.namespace(label)
-  tuneKernel(place)
-  return place
+export function deviceSite(site: BenchSite, label: string): PeerSite {
+  const peerSite = site.namespace(label)
+  tuneKernel(peerSite)
+  return peerSite
 }
 
 export function ceilingArm(site: BenchSite, offload: boolean): Arm {
-  const place = devicePlace(site, offload ? 'ceiling' : 'plainceiling')
+  const peerSite = deviceSite(site, offload ? 'ceiling' : 'plainceiling')
   return {
     name: 'ceiling',
     title: 'C on a TUN device',
-    parts: [tunTcp(site, place, ...(offload ? [] : ['--no-offload']))],
-    run: times => bulkLoads(place, FAR, times, offload),
+    parts: [tunTcp(site, peerSite, ...(offload ? [] : ['--no-offload']))],
+    run: times => bulkLoads(peerSite, FAR, times, offload),
   }
 }
 
 export function rivalArm(site: BenchSite, { name, title }: RivalStack, offload: boolean): Arm {
-  const place = atEnd(devicePlace(site, offload ? name : `plain${name}`), 'far')
+  const peerSite = atEnd(deviceSite(site, offload ? name : `plain${name}`), 'far')
   const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...RIVAL_ARGUMENTS]
-  const peer = new PeerProcess(place, `tun-${name}`, args, () => site.bringUp(place, `${NEAR}/24`))
-  return { name, title, isRival: true, parts: [peer], run: times => bulkLoads(place, FAR, times, offload) }
+  const peer = new PeerProcess(peerSite, `tun-${name}`, args, () => site.bringUp(peerSite, `${NEAR}/24`))
+  return { name, title, isRival: true, parts: [peer], run: times => bulkLoads(peerSite, FAR, times, offload) }
 }
 
 /** Our node with its small services, as `putnext node run` starts it. */
@@ -110,15 +110,15 @@ export function makeNode(
   offload = true,
   tcp: Partial<TcpSettings> = {},
   modules: readonly EmptyKind[] = [],
-): { place: PeerSite; node: NodeProcess } {
-  const place = devicePlace(site, label)
+): { peerSite: PeerSite; node: NodeProcess } {
+  const peerSite = deviceSite(site, label)
   const directory = site.directoryOf(label)
   const keys = writeEmptyModules(directory, modules)
   const link = {
     ...keys.link,
     name: TUN,
     driver: 'tun' as const,
-    netns: place.namespace,
+    netns: peerSite.namespace,
     offload: offload ? ('auto' as const) : ('off' as const),
     addresses: [`${FAR}/24`],
     kernel: { addresses: [`${NEAR}/24`] },
@@ -129,29 +129,29 @@ export function makeNode(
     chargen: { port: PORT_CHARGEN },
   }
   const config = { version: 1 as const, name: label, links: [link], services, tcp, ...keys.node }
-  return { place, node: new NodeProcess({ directory, config, end: 'far' }) }
+  return { peerSite, node: new NodeProcess({ directory, config, end: 'far' }) }
 }
 
 export const NODE = { name: 'node', title: 'Putnext node' } as const
 
 export function nodeArm(site: BenchSite, offload: boolean): Arm {
-  const { place, node } = makeNode(site, offload ? 'node' : 'plainnode', offload)
-  return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times, offload) }
+  const { peerSite, node } = makeNode(site, offload ? 'node' : 'plainnode', offload)
+  return { ...NODE, parts: [node], run: times => bulkLoads(peerSite, FAR, times, offload) }
 }
 
 /** A node with an empty module, or with none. */
 export function moduleArm(site: BenchSite, kind?: EmptyKind): Arm {
   const name = kind ?? 'none'
-  const { place, node } = makeNode(site, `mod${name}`, true, {}, kind && [kind])
+  const { peerSite, node } = makeNode(site, `mod${name}`, true, {}, kind && [kind])
   const title = kind === undefined ? NODE.title : emptyTitle(kind)
-  return { name, title, parts: [node], run: times => bulkLoads(place, FAR, times) }
+  return { name, title, parts: [node], run: times => bulkLoads(peerSite, FAR, times) }
 }
 
 /** One stream in each direction. A `fresh` node is started anew for each, and measured from its first byte. */
 export function agedArm(site: BenchSite, name: 'fresh' | 'warm'): Arm {
-  const { place, node } = makeNode(site, name)
+  const { peerSite, node } = makeNode(site, name)
   const rate = async (mode: string, port: number, times: LoadTimes): Promise<number> => {
-    const load = runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port), '--whole'], times)
+    const load = runPeer(atEnd(peerSite, 'near'), 'tcp-load', [mode, FAR, String(port), '--whole'], times)
     return (await load)['gbitPerSecond']!
   }
   const restart = async (): Promise<void> => {
@@ -171,9 +171,9 @@ export function agedArm(site: BenchSite, name: 'fresh' | 'warm'): Arm {
 
 /** The arm with a stack on a device, in a process that reports its copy counts. */
 export function stackArm(site: BenchSite): Arm {
-  const place = devicePlace(site, 'stack')
-  const end = new EndProcess(atEnd(place, 'far'), {
-    stack: { namespace: place.namespace },
+  const peerSite = deviceSite(site, 'stack')
+  const end = new EndProcess(atEnd(peerSite, 'far'), {
+    stack: { namespace: peerSite.namespace },
     program: { by: 'messages', peer: NEAR, isServer: true },
   })
   const copied = async (): Promise<number> => {
@@ -186,7 +186,7 @@ export function stackArm(site: BenchSite): Arm {
     parts: [end],
     run: async times => {
       const before = await copied()
-      const figures = await bulkLoads(place, FAR, times)
+      const figures = await bulkLoads(peerSite, FAR, times)
       return { ...figures, 'copied bytes': (await copied()) - before }
     },
   }
@@ -225,7 +225,7 @@ async function waitForFlow({ pid }: PeerProcess): Promise<void> {
   const column = new RegExp(`${TUN}:(?:\\s*\\d+\\s){9}\\s*(\\d+)`)
   const packets = async () =>
     Number(column.exec(await readFile(`/proc/${pid}/net/dev`, 'latin1').catch(() => ''))?.[1])
-  const end = performance.now() + PATIENCE_MS
+  const end = performance.now() + TIMEOUT_MS
   for (; performance.now() < end; await delay(5)) {
     const count = await packets()
     if (count >= FLOWING_PACKETS) return
@@ -261,8 +261,12 @@ export function ceilingPairArm(site: BenchSite): Arm {
 }
 
 /** A service on kernel sockets. */
-export const service = (place: PeerSite | null, mode: string, address: string, port: number): PeerProcess =>
-  new PeerProcess(place, 'tcp-load', [mode, address, String(port), HOUR])
+export const service = (
+  peerSite: PeerSite | null,
+  mode: string,
+  address: string,
+  port: number,
+): PeerProcess => new PeerProcess(peerSite, 'tcp-load', [mode, address, String(port), HOUR])
 
 /** The kernel's sockets at both ends of a veth pair. */
 export function kernelArm(site: BenchSite, label: string): Arm {

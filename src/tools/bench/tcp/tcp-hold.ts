@@ -18,7 +18,7 @@ const SOURCES = Array.from({ length: HELD / HELD_BY_ONE }, (_, i) => `10.77.1.${
 /** Time in ms after which TCP has taken back the records of a connection that was active. */
 const IDLE_MS = 2_500
 /** Longest life of a load process, in seconds. */
-const LIFE_SECONDS = 900
+const LIFETIME_SECONDS = 900
 
 interface Echoes {
   readonly open: number
@@ -28,16 +28,16 @@ interface Echoes {
 
 /** A load process. `start` opens its connections, `ask` has each echo a byte, and `stop` resets them. */
 class Holder extends PeerProcess {
-  constructor(place: PeerSite, source: string) {
-    const options = [`--connections=${HELD_BY_ONE}`, `--source=${source}`, `--seconds=${LIFE_SECONDS}`]
-    super(atEnd(place, 'near'), 'tcp-load', ['hold', FAR, String(PORT_ECHO), ...options])
+  constructor(peerSite: PeerSite, source: string) {
+    const options = [`--connections=${HELD_BY_ONE}`, `--source=${source}`, `--seconds=${LIFETIME_SECONDS}`]
+    super(atEnd(peerSite, 'near'), 'tcp-load', ['hold', FAR, String(PORT_ECHO), ...options])
   }
 }
 
 export function holdArm(site: BenchSite): Arm {
-  const { node, place } = makeNode(site, 'hold', true, { connectionsMax: HELD })
-  manyPorts(place)
-  const holders = SOURCES.map(source => new Holder(place, source))
+  const { node, peerSite } = makeNode(site, 'hold', true, { connectionsMax: HELD })
+  manyPorts(peerSite)
+  const holders = SOURCES.map(source => new Holder(peerSite, source))
   const measure: Arm['run'] = async ({ signal }) => {
     // The processes take turns, or together they would overrun the queue of the device.
     const inTurn = async <T>(step: (holder: Holder) => Promise<T>): Promise<[T[], seconds: number]> => {
@@ -69,7 +69,7 @@ export function holdArm(site: BenchSite): Arm {
     ...NODE,
     parts: [node],
     run: async (times, round) => {
-      site.control(place.namespace, control => {
+      site.control(peerSite.namespace, control => {
         // If the node of the last round had to be killed, its guard has kept the device.
         const kept = control.addresses(TUN)
         for (const prefix of SOURCES.map(source => `${source}/24`))

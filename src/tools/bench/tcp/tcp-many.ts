@@ -8,7 +8,7 @@ import { residentBytes } from '../harness/heap.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, type PeerSite, runPeer } from '../harness/peers.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { devicePlace, makeNode, NODE, service, tunTcp } from './tcp-arms.ts'
+import { deviceSite, makeNode, NODE, service, tunTcp } from './tcp-arms.ts'
 
 /** Number of concurrent connections. */
 const AT_ONCE = 64
@@ -25,21 +25,21 @@ export function manyPorts({ shim, namespace }: PeerSite): void {
 
 /** Opens and closes connections to the discard service of C, the node or the kernel. */
 export function churnArm(site: BenchSite, name: 'ceiling' | 'node' | 'kernel'): Arm {
-  const churn = (place: PeerSite, address: string): Arm['run'] => {
-    manyPorts(place)
+  const churn = (peerSite: PeerSite, address: string): Arm['run'] => {
+    manyPorts(peerSite)
     const args = ['churn', address, String(PORT_DISCARD), `--connections=${AT_ONCE}`]
     return async times => {
-      const reported = await runPeer(atEnd(place, 'near'), 'tcp-load', args, times)
+      const reported = await runPeer(atEnd(peerSite, 'near'), 'tcp-load', args, times)
       return { 'connections/s': reported['perSecond']!, failed: reported['failed']! }
     }
   }
   if (name === 'ceiling') {
-    const place = devicePlace(site, 'churnceiling')
-    return { name, title: 'C on a TUN device', parts: [tunTcp(site, place)], run: churn(place, FAR) }
+    const peerSite = deviceSite(site, 'churnceiling')
+    return { name, title: 'C on a TUN device', parts: [tunTcp(site, peerSite)], run: churn(peerSite, FAR) }
   }
   if (name === 'node') {
-    const { node, place } = makeNode(site, 'churn')
-    return { ...NODE, parts: [node], run: churn(place, FAR) }
+    const { node, peerSite } = makeNode(site, 'churn')
+    return { ...NODE, parts: [node], run: churn(peerSite, FAR) }
   }
   const { left, right } = ensurePair(site, 'churn')
   const parts = [service(right, 'sink', RIGHT_KERNEL, PORT_DISCARD)]
@@ -48,26 +48,30 @@ export function churnArm(site: BenchSite, name: 'ceiling' | 'node' | 'kernel'): 
 
 /** Floods SYNs at the device's full rate while legitimate clients connect. */
 export function floodArm(site: BenchSite): Arm {
-  const { node, place } = makeNode(site, 'flood')
-  manyPorts(place)
+  const { node, peerSite } = makeNode(site, 'flood')
+  manyPorts(peerSite)
   const args = [FAR, String(PORT_DISCARD)]
-  const look = async () => ({ rss: residentBytes(node.pid), tcp: await node.tcpCounters() })
+  const poll = async () => ({ rss: residentBytes(node.pid), tcp: await node.tcpCounters() })
   return {
     ...NODE,
     parts: [node],
     run: async ({ seconds, warmupSeconds, signal }) => {
       const flood = (floodSeconds: number) =>
-        runPeer(atEnd(place, 'near'), 'syn-flood', args, { seconds: floodSeconds, warmupSeconds: 0, signal })
+        runPeer(atEnd(peerSite, 'near'), 'syn-flood', args, {
+          seconds: floodSeconds,
+          warmupSeconds: 0,
+          signal,
+        })
       // Warm up first, so that memory any load would touch is not charged to the flood.
       await flood(0.5)
-      const before = await look()
+      const before = await poll()
       const floodSeconds = seconds + warmupSeconds + 2 * AROUND_SECONDS
       const flooding = flood(floodSeconds)
       await delay(AROUND_SECONDS * 1_000)
       const churn = ['churn', ...args, `--connections=${HONEST}`]
-      const honest = await runPeer(place, 'tcp-load', churn, { seconds, warmupSeconds, signal })
+      const honest = await runPeer(peerSite, 'tcp-load', churn, { seconds, warmupSeconds, signal })
       const sent = await flooding
-      const after = await look()
+      const after = await poll()
       const counted = (name: string): number => (after.tcp[name] ?? 0) - (before.tcp[name] ?? 0)
       return {
         'SYNs sent/s': sent['perSecond']!,

@@ -40,15 +40,15 @@ export function cable(
 
 /** @param router - gateway to the peer; omit if the peer is a neighbour */
 function endOf(
-  place: PeerSite,
+  peerSite: PeerSite,
   memory: BypassOptions,
   address: string,
   peer: string,
   router?: string,
 ): EndProcess {
-  const { namespace } = place
+  const { namespace } = peerSite
   const way = router === undefined ? {} : { peer: router, isRouted: true }
-  return new EndProcess(place, {
+  return new EndProcess(peerSite, {
     stack: { namespace, address, device: DEVICE, isEthernet: true, memory, ...way },
     program: { by: 'messages', peer, isRepeated: true, isServer: address !== LEFT },
   })

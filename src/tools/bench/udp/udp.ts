@@ -83,11 +83,11 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   const machine = describeMachine()
   const site = new BenchSite(shim)
   try {
-    const { place, node } = makeNode(site, 'node', JOINS, options.program)
+    const { peerSite, node } = makeNode(site, 'node', JOINS, options.program)
     const usualArm = (name: string, title: string, modules: readonly LinkKind[] = []): Arm => {
       const usual = makeNode(site, name, false, options.program, modules)
       const inside = { node: usual.node, counted: { window: [], pingpong: [] } }
-      return echoArm(name, title, usual.place, [usual.node], plan, inside)
+      return echoArm(name, title, usual.peerSite, [usual.node], plan, inside)
     }
     const { modules = ['plain', 'packet'] } = options
     const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
@@ -96,7 +96,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
       echoArm(
         'node',
         JOINS ? 'Putnext node, joining datagrams' : 'Putnext node, without joining',
-        place,
+        peerSite,
         [node],
         plan,
         {
@@ -121,7 +121,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
       onFailure: gap => failures.push(gap),
     }
     const figures = await measure([{ name: 'udp', arms, keep: true, demands: UDP_DEMANDS }], times)
-    const last = lastNode(place, node, plan)
+    const last = lastNode(peerSite, node, plan)
     const steady = { name: 'one node', arms: [last.arm], keep: true }
     await measure([steady], {
       ...times,
@@ -164,15 +164,15 @@ function makeNode(
   joinDatagrams: boolean,
   program: string | undefined,
   modules: readonly LinkKind[] = [],
-): { place: PeerSite; node: NodeProcess } {
-  const place = site.namespace(name)
+): { peerSite: PeerSite; node: NodeProcess } {
+  const peerSite = site.namespace(name)
   const directory = site.directoryOf(name)
   const keys = writeEmptyModules(directory, modules)
   const link = {
     ...keys.link,
     name: TUN,
     driver: 'tun' as const,
-    netns: place.namespace,
+    netns: peerSite.namespace,
     addresses: [...FAR_PREFIXES],
     kernel: { addresses: [...NEAR_PREFIXES] },
     joinDatagrams,
@@ -185,7 +185,7 @@ function makeNode(
     ...keys.node,
   }
   return {
-    place,
+    peerSite,
     node: new NodeProcess({ directory, config, end: 'far', ...(program === undefined ? {} : { program }) }),
   }
 }
@@ -198,9 +198,9 @@ function deviceArm(
   program: PeerProgram,
   args: readonly string[],
 ): Arm {
-  const place = atEnd(site.namespace(name), 'far')
-  const peer = new PeerProcess(place, program, args, () => site.bringUp(place, ...NEAR_PREFIXES))
-  return echoArm(name, title, place, [peer], plan)
+  const peerSite = atEnd(site.namespace(name), 'far')
+  const peer = new PeerProcess(peerSite, program, args, () => site.bringUp(peerSite, ...NEAR_PREFIXES))
+  return echoArm(name, title, peerSite, [peer], plan)
 }
 
 /** The reference arms: C with and without batches, and the kernel's stack on both ends of a veth pair. */
@@ -228,10 +228,10 @@ type Mode = 'window' | 'pingpong'
 
 /** Runs `udp-load` against an echo service. */
 const loadOf =
-  (place: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
+  (peerSite: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
   (mode: Mode, seconds: number, warmupSeconds: number, isTrial?: boolean) => {
     const args = [mode, family === 4 ? FAR : FAR_V6, String(PORT), `--bytes=${bytes}`, `--window=${window}`]
-    return runPeer(atEnd(place, 'near'), 'udp-load', args, { seconds, warmupSeconds, isTrial, signal })
+    return runPeer(atEnd(peerSite, 'near'), 'udp-load', args, { seconds, warmupSeconds, isTrial, signal })
   }
 
 interface Inside {
@@ -243,12 +243,12 @@ interface Inside {
 function echoArm(
   name: string,
   title: string,
-  place: PeerSite,
+  peerSite: PeerSite,
   parts: readonly ArmProcess[],
   plan: UdpPlan,
   inside?: Inside,
 ): Arm {
-  const load = loadOf(place, plan)
+  const load = loadOf(peerSite, plan)
   const begin = async (): Promise<void> => {
     if (inside === undefined) return
     await load('window', startSeconds(plan), 0)
@@ -296,20 +296,20 @@ async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: No
 
 /** On an extra node, runs ping(8) floods, then consecutive loads without a restart to show long-term heap behaviour. */
 function lastNode(
-  place: PeerSite,
+  peerSite: PeerSite,
   node: NodeProcess,
   plan: UdpPlan,
 ): { readonly arm: Arm; readonly pings: PingResult[]; readonly steady: NodeCount[] } {
   const pings: PingResult[] = []
   const steady: NodeCount[] = []
-  const load = loadOf(place, plan)
+  const load = loadOf(peerSite, plan)
   const arm: Arm = {
     name: 'node',
     title: 'ping -f, then loads in a row',
     parts: [node],
     begin: async () => {
       for (const address of plan.pings === 0 ? [] : [FAR, FAR_V6]) {
-        const result = await floodPing(place, address, plan.pings, plan.signal)
+        const result = await floodPing(peerSite, address, plan.pings, plan.signal)
         if (result !== null) pings.push(result)
       }
       await counting(node, () => load('window', steadySeconds(plan), 0), [])

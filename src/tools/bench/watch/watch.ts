@@ -22,7 +22,7 @@ const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 0.3 }
 const RATE = 'datagrams/s of processor time'
 const SHARE = '% of its twin'
 /** `putnext view` asks a busy node for its plumbing once a second, and this one has half a processor. */
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 /** How long after the load its entries may still come. */
 const LATE_MS = 30_000
 
@@ -48,10 +48,10 @@ interface Twin {
 }
 
 function twinOf(site: BenchSite, name: string): Twin {
-  const place = atEnd(site.namespace(name), 'near')
+  const peerSite = atEnd(site.namespace(name), 'near')
   const kernel = { addresses: [`${NEAR}/24`] }
   const links = [
-    { name: TUN, driver: 'tun' as const, netns: place.namespace, addresses: [`${FAR}/24`], kernel },
+    { name: TUN, driver: 'tun' as const, netns: peerSite.namespace, addresses: [`${FAR}/24`], kernel },
   ]
   const node = new NodeProcess({
     directory: site.directoryOf(name),
@@ -63,7 +63,11 @@ function twinOf(site: BenchSite, name: string): Twin {
   const load: Twin['load'] = async (seconds, signal) => {
     const before = usedSeconds()
     const args = ['window', FAR, '7', '--bytes=64', '--window=128']
-    const { received, wrong } = await runPeer(place, 'udp-load', args, { seconds, warmupSeconds: 0, signal })
+    const { received, wrong } = await runPeer(peerSite, 'udp-load', args, {
+      seconds,
+      warmupSeconds: 0,
+      signal,
+    })
     if (wrong! > 0) throw new StackError('ERR_PROTOCOL', `${wrong} echoes differ from their datagrams`)
     return received! / (usedSeconds() - before)
   }
@@ -96,7 +100,7 @@ async function whileWatched<T>(client: ControlClient, load: () => Promise<T>): P
     for await (const { type } of watch.entries) missing.delete(type)
   }
   const ask = async (): Promise<void> => {
-    for await (const _ of setInterval(LOOK_MS, null, { signal })) await watch.askPlumbing()
+    for await (const _ of setInterval(POLL_MS, null, { signal })) await watch.askPlumbing()
   }
   const ended = Promise.allSettled([read(), ask()])
   try {

@@ -9,7 +9,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { formatKey, KEY_BYTES, KeyPair } from '../../../stack/driver/wireguard/primitives.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { PORT_CHARGEN, PORT_DISCARD } from '../end/services.ts'
-import { type Arm, type ArmProcess, type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
+import { type Arm, type ArmProcess, type LoadTimes, TIMEOUT_MS } from '../harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer } from '../harness/peers.ts'
 import { LoggingProcess, NodeProcess } from '../harness/processes.ts'
@@ -44,20 +44,20 @@ function writeConfs({ directory }: BenchSite): Record<TunnelEnd, string> {
   return { near: write('near', 'far', `Endpoint = ${RIGHT_KERNEL}:${PORT}`), far: write('far', 'near') }
 }
 
-function wireguardGo(site: BenchSite, place: PeerSite, end: TunnelEnd, conf: string): ArmProcess {
+function wireguardGo(site: BenchSite, peerSite: PeerSite, end: TunnelEnd, conf: string): ArmProcess {
   // The control sockets of all namespaces lie in one folder, by the names of their devices.
   const device = `wg${end}${process.pid}`
   const file = join(site.directory, `${end}.log`)
   const script = 'LOG_LEVEL=verbose exec wireguard-go --foreground "$0" >"$1" 2>&1'
-  const daemon = new LoggingProcess(place, ['sh', '-c', script, device, file], {
+  const daemon = new LoggingProcess(peerSite, ['sh', '-c', script, device, file], {
     file,
     text: 'UAPI listener started',
   })
   return {
     start: async () => {
       await daemon.start()
-      await outputIn(place, 'wg', ['setconf', device, conf], PATIENCE_MS, undefined)
-      site.control(place.namespace, control => {
+      await outputIn(peerSite, 'wg', ['setconf', device, conf], TIMEOUT_MS, undefined)
+      site.control(peerSite.namespace, control => {
         control.addAddress(device, `${INSIDE[end]}/24`)
         control.setUp(device)
       })
@@ -81,7 +81,7 @@ function arms(site: BenchSite): Arm[] {
   const node = new NodeProcess({
     directory: site.directory,
     end: 'far',
-    place: right,
+    peerSite: right,
     config: {
       version: 1,
       name: 'wireguard',

@@ -96,9 +96,9 @@ describe('putnext bench report', () => {
 describe('putnext bench compare', () => {
   it('tells what changed; --check is 3 only where something got worse', async () => {
     const slower = slowerFile()
-    const told = await run('compare', SAMPLE, slower)
-    expect(told.code).toBe(EXIT_DONE)
-    expect(told.stdout).toMatch(/each module, time, ns +.* +2 .* WORSE/)
+    const reported = await run('compare', SAMPLE, slower)
+    expect(reported.code).toBe(EXIT_DONE)
+    expect(reported.stdout).toMatch(/each module, time, ns +.* +2 .* WORSE/)
     expect((await run('compare', SAMPLE, slower, '--check')).code).toBe(EXIT_CHECK_FAILED)
     expect((await run('compare', slower, SAMPLE, '--check')).code).toBe(EXIT_DONE)
     expect((await run('compare', SAMPLE, slower, '--check', '--tolerance', '200')).code).toBe(EXIT_DONE)

@@ -52,8 +52,8 @@ function putnext(...words: string[]): unknown {
   )
   const answer = lastJson(stdout ?? '')
   if (status === 0) return answer.result
-  const said = error?.message ?? (stderr.trim() || `"${words.slice(0, 2).join(' ')}" has failed`)
-  const { message = said, hint } = answer.error ?? {}
+  const output = error?.message ?? (stderr.trim() || `"${words.slice(0, 2).join(' ')}" has failed`)
+  const { message = output, hint } = answer.error ?? {}
   throw new StackError(
     status === EXIT_NOT_PERMITTED ? 'ERR_PERMISSION' : 'ERR_HOST',
     message,

@@ -79,7 +79,7 @@ it('works on a node without a filter, traces, and loads its own listing', async 
   expect((await run('filter f/b')).stdout).toBe('# no rules: every packet passes\n')
   await run(`filter f/b insert ${REJECT}`)
   let trace: Said | undefined
-  void run('filter f/b trace -c 1 ip protocol icmp').then(said => (trace = said))
+  void run('filter f/b trace -c 1 ip protocol icmp').then(output => (trace = output))
   await until(async () => (await ping('a', 'b')) === 'forbidden' && trace !== undefined, 'a packet is traced')
   expect(trace!.stdout).toMatch(
     new RegExp(

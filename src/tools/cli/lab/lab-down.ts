@@ -26,12 +26,12 @@ export const labDown: CommandRun = async invocation => {
   const lab = await openLabToEnd(features, await labNameOf(features, args.required('LAB')))
   const { name, directory } = lab
   if (!directory.exists && whyLabEnded(directory) === undefined) throw noSuchLab(name)
-  const say = timed(out)
-  const { removal, text } = await lab.end(invocation, say)
+  const print = timed(out)
+  const { removal, text } = await lab.end(invocation, print)
   reportEnd(directory, out)
   for (const foreign of removal.foreign)
     out.warn(`the namespace ${foreign} was recreated by another program and stays`)
-  say(`the lab ${name} is gone: ${text}`)
+  print(`the lab ${name} is gone: ${text}`)
   out.report({ name, ...removal })
 }
 

@@ -2,7 +2,7 @@
 
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
 import { labFailureHint, labFailureText } from '../../../lab/inspect/failed-modules.ts'
-import { isHealthy } from '../../../lab/inspect/ill-health.ts'
+import { isHealthy } from '../../../lab/inspect/health-problems.ts'
 import { machineLines } from '../../../lab/inspect/machine-status.ts'
 import { differenceLines, impairmentText, type LabStatus } from '../../../lab/inspect/status.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'

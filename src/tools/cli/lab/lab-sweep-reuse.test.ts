@@ -89,8 +89,10 @@ describe('a repeated sweep', () => {
   ])('is refused after %s has changed', async (name, shown = name) => {
     const before = FILES[name]
     write(name, `${before ?? '{}'}\n`)
-    const said = await sweep().finally(() => (before === undefined ? rmSync(at(name)) : write(name, before)))
-    expect(said).toMatchObject(refusal(`${shown} has changed`))
+    const output = await sweep().finally(() =>
+      before === undefined ? rmSync(at(name)) : write(name, before),
+    )
+    expect(output).toMatchObject(refusal(`${shown} has changed`))
   })
 
   it('is refused after a link leads to another version of a package', async () => {

@@ -134,8 +134,8 @@ describe('lab sweep', () => {
   ])('refuses to go on after %s has changed', async (name, more, message) => {
     const before = read(name)
     writeFileSync(at(name), before + more)
-    const said = await sweep(WORDS).finally(() => writeFileSync(at(name), before))
-    expect(said).toMatchObject({ code: 2, stderr: expect.stringContaining(message) })
+    const output = await sweep(WORDS).finally(() => writeFileSync(at(name), before))
+    expect(output).toMatchObject({ code: 2, stderr: expect.stringContaining(message) })
   })
 
   it('refuses other seeds, and the results of another version', async () => {
@@ -167,8 +167,8 @@ describe('lab sweep', () => {
   })
 
   it('runs nothing if the last combination is wrong', async () => {
-    const said = await sweep('--set mtu=1500,3', 'wrong')
-    expect(said).toMatchObject({ code: 78, stderr: expect.stringContaining('with mtu=3: ') })
+    const output = await sweep('--set mtu=1500,3', 'wrong')
+    expect(output).toMatchObject({ code: 78, stderr: expect.stringContaining('with mtu=3: ') })
     expect(existsSync(at('wrong'))).toBe(false)
   })
 
@@ -207,8 +207,8 @@ describe('lab sweep', () => {
 
   it('runs nothing if a module ends the check', async () => {
     process.env['SWEEP_TEST_EXIT'] = 'open'
-    const said = await sweep('', 'ended').finally(() => delete process.env['SWEEP_TEST_EXIT'])
-    expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('check ended without a result') })
+    const output = await sweep('', 'ended').finally(() => delete process.env['SWEEP_TEST_EXIT'])
+    expect(output).toMatchObject({ code: 1, stderr: expect.stringContaining('check ended without a result') })
   })
 
   it('refuses modules in mode inproc', async () => {
@@ -217,10 +217,10 @@ describe('lab sweep', () => {
 
   it('reports a run that ends its thread as failed, and goes on', async () => {
     process.env['SWEEP_TEST_EXIT'] = 'packet'
-    const said = await sweep('--seeds 1-2 --jobs 1', 'failed').finally(
+    const output = await sweep('--seeds 1-2 --jobs 1', 'failed').finally(
       () => delete process.env['SWEEP_TEST_EXIT'],
     )
-    expect(said.code).toBe(3)
+    expect(output.code).toBe(3)
     const failed = 'the simulation ended without a result'
     expect(read('failed/results.csv')).toBe(`seed,kind,flow,verdict,failed\n1,,,,${failed}\n2,,,,${failed}\n`)
     expect(read('failed/index.html')).toContain('2 of 2 runs failed')

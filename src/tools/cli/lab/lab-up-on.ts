@@ -64,15 +64,15 @@ export async function launchLab(
   plan: LaunchPlan,
   { out, signal }: Invocation,
 ): Promise<{ topology: Topology; result: LaunchResult['result']; roundTrips: object[]; grants: object[] }> {
-  const say = timed(out)
-  const { result, roundTrips, grants } = await launch(plan, say, signal)
+  const print = timed(out)
+  const { result, roundTrips, grants } = await launch(plan, print, signal)
   const topology = new LabDirectory(plan.topology.name).readTopology() ?? plan.topology
   const { names } = topology.machines!
   const longest = roundTrips.toSorted((a, b) => b.roundTripMs - a.roundTripMs).slice(0, LISTED_MAX)
-  for (const trip of roundTrips) if (longest.includes(trip)) say(roundTripText(topology, trip))
+  for (const trip of roundTrips) if (longest.includes(trip)) print(roundTripText(topology, trip))
   for (const warning of delayWarnings(topology, roundTrips)) out.warn(warning)
   const how = result === 'already' ? 'already, nothing was done' : `on ${counted(names.length, 'machine')}`
-  say(`the lab ${topology.name} is up ${how}`)
+  print(`the lab ${topology.name} is up ${how}`)
   const named = roundTrips.map(trip => ({ ...trip, machines: trip.machines.map(machine => names[machine]) }))
   const granted = grants.map((grant, at) => ({ machine: names[at], ...grant }))
   return { topology, result, roundTrips: named, grants: granted }

@@ -28,7 +28,7 @@ describe('--set', () => {
   })
 
   it.each(['lab up', 'lab draw', 'view', 'sim run'])('%s checks the lab with the value', async command => {
-    const said = await run(command, '--set delay=slowly')
-    expect(said).toMatchObject({ code: 78, stderr: expect.stringContaining('"slowly"') })
+    const output = await run(command, '--set delay=slowly')
+    expect(output).toMatchObject({ code: 78, stderr: expect.stringContaining('"slowly"') })
   })
 })

@@ -69,7 +69,7 @@ export function realTimeRunner(
   out: Output,
 ): LabRunner {
   const name = `sweep-${createHash('sha256').update(realpathSync(folder)).digest('hex').slice(0, 8)}`
-  const say: Say = text => out.detail(text)
+  const print: Say = text => out.detail(text)
   // Every run would repeat the same warnings.
   const warned = new Set<string>()
   const warn: Say = text => {
@@ -78,13 +78,13 @@ export function realTimeRunner(
   }
   const remove = async (): Promise<void> => {
     const directory = new LabDirectory(name)
-    if (directory.exists) await removeLab(features, directory, tryShim(), say)
+    if (directory.exists) await removeLab(features, directory, tryShim(), print)
   }
   return {
     async run(topology, signal) {
       // A sweep that was killed has left its lab.
       await remove()
-      return await run(features, { ...topology, name }, say, signal, warn).finally(remove)
+      return await run(features, { ...topology, name }, print, signal, warn).finally(remove)
     },
   }
 }

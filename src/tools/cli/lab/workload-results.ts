@@ -1,7 +1,7 @@
 /** The results of a lab's pings and throughput tests, as a command shows them. */
 
-import { type IperfReport, iperfRemarks } from '../../../lab/flows/iperf-plan.ts'
-import { limitRemark, totalLines, workloadLine } from '../../../lab/flows/lines.ts'
+import { type IperfReport, iperfNotes } from '../../../lab/flows/iperf-plan.ts'
+import { limitNote, totalLines, workloadLine } from '../../../lab/flows/lines.ts'
 import { linkLines } from '../../../lab/flows/link-sums.ts'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { flowTitle } from '../../../lab/player/flow-names.ts'
@@ -28,7 +28,7 @@ function iperfText(report: IperfReport): string {
   if (report.failed !== null) return report.failed
   const { seconds, received, bitsPerSecond, retransmits } = report
   const again = retransmits === null ? '' : `, ${counted(retransmits, 'segment')} sent again`
-  return `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}${again}${iperfRemarks(report)}${limitRemark(report)}`
+  return `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}${again}${iperfNotes(report)}${limitNote(report)}`
 }
 
 /** Warns of each measurement that has no result. */

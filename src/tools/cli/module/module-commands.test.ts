@@ -172,11 +172,11 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
   it('new: its package works where it is installed, by its name, also without Putnext beside it', () => {
     putnext('module', 'new', 'hop')
     const npm = (cwd: string, ...words: string[]): void => {
-      const said = spawnSync('npm', [...words, '--offline', '--no-audit', '--no-fund', '--silent'], {
+      const output = spawnSync('npm', [...words, '--offline', '--no-audit', '--no-fund', '--silent'], {
         cwd: join(directory, cwd),
         encoding: 'utf8',
       })
-      expect(said).toMatchObject({ status: 0, stderr: '' })
+      expect(output).toMatchObject({ status: 0, stderr: '' })
     }
     npm('hop', 'pack')
     mkdirSync(join(directory, 'other'))
@@ -257,9 +257,9 @@ export const compliance = { open: { delay: '50ms', limit: 2_000 }, ${compliance}
         '  if (mp.type !== M_DATA) return\n',
       ),
     )
-    const said = putnext('module', 'check', 'hop/hop.mjs', '--json')
-    expect(said.code).toBe(3)
-    const { result } = JSON.parse(said.stdout) as {
+    const output = putnext('module', 'check', 'hop/hop.mjs', '--json')
+    expect(output.code).toBe(3)
+    const { result } = JSON.parse(output.stdout) as {
       result: { broken: number; results: { ok: boolean; problem: string }[] }
     }
     expect(result.broken).toBeGreaterThan(0)
@@ -331,9 +331,9 @@ export default { name, hiwat, lowat, open() {}, read: { put }, write: { put } }`
     const [bad, throws] = [join(directory, 'bad.mjs'), join(directory, 'throws.mjs')]
     writeFileSync(bad, 'export const one = 1\nexport const two = {\n  x: 1,,\n}\n')
     writeFileSync(throws, '// first\nthrow new RangeError("too far")\n')
-    const said = putnext('module', 'check', 'bad.mjs')
-    expect(said.code).toBe(78)
-    expect(said.stderr).toContain("bad.mjs:3 does not load: Unexpected token ','")
+    const output = putnext('module', 'check', 'bad.mjs')
+    expect(output.code).toBe(78)
+    expect(output.stderr).toContain("bad.mjs:3 does not load: Unexpected token ','")
     expect(putnext('module', 'check', 'throws.mjs').stderr).toContain('throws.mjs:2 does not load: too far')
   })
 
@@ -363,9 +363,9 @@ export default { name, hiwat, lowat, open() {}, read: { put }, write: { put } }`
     mkdirSync(join(directory, 'node_modules/hop'), { recursive: true })
     writeFileSync(join(directory, 'node_modules/hop/package.json'), '{"exports": "./hop.ts"}')
     writeFileSync(join(directory, 'node_modules/hop/hop.ts'), '')
-    const said = putnext('module', 'check', 'hop')
-    expect(said.code).toBe(1)
-    expect(said.stderr).toContain('compile it with tsc before you publish it')
+    const output = putnext('module', 'check', 'hop')
+    expect(output.code).toBe(1)
+    expect(output.stderr).toContain('compile it with tsc before you publish it')
   })
 
   it('check: what is no module is told apart', () => {

@@ -5,15 +5,15 @@ export type Template = Readonly<Record<string, string>>
 
 /**
  * @param name - module name: lower-case letters, digits and dashes
- * @param place - path of Putnext if the module links to it; null if the enclosing project provides Putnext
+ * @param location - path of Putnext if the module links to it; null if the enclosing project provides Putnext
  */
-export function moduleTemplate(name: string, version: string, place: string | null): Template {
+export function moduleTemplate(name: string, version: string, location: string | null): Template {
   const id = name.replace(/-([a-z0-9])/g, (_dash, letter: string) => letter.toUpperCase())
   return {
     [`${name}.mjs`]: moduleText(name, id),
     [`${name}.test.mjs`]: testText(name, id),
-    'package.json': packageText(name, version, place),
-    'README.md': readmeText(name, place),
+    'package.json': packageText(name, version, location),
+    'README.md': readmeText(name, location),
   }
 }
 
@@ -127,13 +127,13 @@ test('drops every third packet on its way up, and none on its way down', () => {
  * that npm does not try to fetch Putnext, which is in no registry. For development, the module's folder links to
  * Putnext.
  */
-const putnextNeed = (version: string, place: string | null): object => ({
+const putnextNeed = (version: string, location: string | null): object => ({
   peerDependencies: { putnext: `>=${version}` },
   peerDependenciesMeta: { putnext: { optional: true } },
-  ...(place === null ? {} : { devDependencies: { putnext: `file:${place}` } }),
+  ...(location === null ? {} : { devDependencies: { putnext: `file:${location}` } }),
 })
 
-const packageText = (name: string, version: string, place: string | null): string => `${JSON.stringify(
+const packageText = (name: string, version: string, location: string | null): string => `${JSON.stringify(
   {
     name,
     version: '0.1.0',
@@ -144,14 +144,14 @@ const packageText = (name: string, version: string, place: string | null): strin
     exports: `./${name}.mjs`,
     files: [`${name}.mjs`],
     scripts: { test: 'node --test' },
-    ...putnextNeed(version, place),
+    ...putnextNeed(version, location),
   },
   null,
   2,
 )}
 `
 
-const readmeText = (name: string, place: string | null): string => `# ${name}
+const readmeText = (name: string, location: string | null): string => `# ${name}
 
 A protocol module for Putnext, in plain JavaScript.
 
@@ -177,7 +177,7 @@ putnext plumb NODE push LINK ${name}
 In a lab's file: \`nodes: { n1: { modules: [${name}] } }\`.
 
 ${
-  place === null
+  location === null
     ? 'Here the module uses the Putnext of the project around it.'
     : 'Here `node_modules/putnext` is a link to the Putnext that wrote this.'
 }

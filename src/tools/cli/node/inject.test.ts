@@ -91,9 +91,9 @@ it('of a capture that ends in the middle of a packet, the whole ones are sent', 
     const whole = readFileSync(name)
     for (const missing of [1, PACKET.length + 8]) {
       writeFileSync(name, whole.subarray(0, -missing))
-      const said = await run(`inject n1 ${name}`)
-      expect(said).toMatchObject({ code: 0, stdout: '2 packets injected\n' })
-      expect(said.stderr).toContain('ends in the middle of a packet, which is left out')
+      const output = await run(`inject n1 ${name}`)
+      expect(output).toMatchObject({ code: 0, stdout: '2 packets injected\n' })
+      expect(output.stderr).toContain('ends in the middle of a packet, which is left out')
     }
   }
 })
@@ -114,7 +114,7 @@ it.each([
   if (words === 'TEXT') writeFileSync(file, 'no capture at all')
   if (words === 'EMPTY') writeFileSync(file, '')
   if (words === 'DAMAGED') writeFileSync(file, readFileSync(file).fill(0xff, 24))
-  const said = await run(`inject n1 ${words.replace(/[A-Z]{3,}/, file)}`)
-  expect(said.stderr).toContain(message)
-  expect(said.code).toBe(code)
+  const output = await run(`inject n1 ${words.replace(/[A-Z]{3,}/, file)}`)
+  expect(output.stderr).toContain(message)
+  expect(output.code).toBe(code)
 })

@@ -42,8 +42,8 @@ function configFile(name: string, text: string): string {
 
 const run = (line: string | string[], options: RunOptions = {}): Promise<Said> =>
   runLine(PROGRAM, line, { env, ...options })
-const resultOf = (said: Said): Record<string, never> =>
-  (JSON.parse(said.stdout) as { result: Record<string, never> }).result
+const resultOf = (output: Said): Record<string, never> =>
+  (JSON.parse(output.stdout) as { result: Record<string, never> }).result
 
 /** Starts `node run` and waits until its control port answers. */
 async function start(line = `node run ${file}`): Promise<{ stop: AbortController; ended: Promise<Said> }> {
@@ -58,11 +58,11 @@ describe('cli/node run', () => {
   it('runs until it is interrupted, and ends with the arena whole', async () => {
     const node = await start()
     node.stop.abort()
-    const said = await node.ended
-    expect(said.code).toBe(0)
-    expect(said.stdout).toBe('')
-    expect(said.stderr).toContain(`ready: n1, control port ${join(directory, 'n1.sock')}`)
-    expect(said.stderr).toContain('n1 ended: the arena is whole')
+    const output = await node.ended
+    expect(output.code).toBe(0)
+    expect(output.stdout).toBe('')
+    expect(output.stderr).toContain(`ready: n1, control port ${join(directory, 'n1.sock')}`)
+    expect(output.stderr).toContain('n1 ended: the arena is whole')
   })
 
   const absent = tryShim() === null ? 'no native addon' : ''
@@ -80,9 +80,9 @@ describe('cli/node run', () => {
   it('--json: events as lines on stderr, one document on stdout', async () => {
     const node = await start(`node run ${file} --json`)
     node.stop.abort()
-    const said = await node.ended
-    expect(resultOf(said)).toMatchObject({ name: 'n1', arenaWhole: true, fault: null })
-    const lines = said.stderr
+    const output = await node.ended
+    expect(resultOf(output)).toMatchObject({ name: 'n1', arenaWhole: true, fault: null })
+    const lines = output.stderr
       .trimEnd()
       .split('\n')
       .filter(line => line.startsWith('{'))
@@ -93,10 +93,10 @@ describe('cli/node run', () => {
 
   it('bad configuration ends with 78 and the place of every mistake', async () => {
     const bad = configFile('bad', 'forwarding: maybe\nlinks:\n  - {name: a, driver: tum}\n')
-    const said = await run(`node run ${bad}`)
-    expect(said.code).toBe(78)
-    expect(said.stderr).toContain(`${bad}:4:13: forwarding: must be boolean`)
-    expect(said.stderr).toContain(`${bad}:6:23: links[0].driver`)
+    const output = await run(`node run ${bad}`)
+    expect(output.code).toBe(78)
+    expect(output.stderr).toContain(`${bad}:4:13: forwarding: must be boolean`)
+    expect(output.stderr).toContain(`${bad}:6:23: links[0].driver`)
     expect((await run(`node run ${bad} --dry-run`)).code).toBe(78)
     expect(await run(`node run ${file} --dry-run`)).toMatchObject({
       code: 0,
@@ -141,9 +141,9 @@ describe('cli/node run', () => {
       'n1',
       'links:\n  - {name: w0, driver: wire, wire: lan}\n  - {name: w1, driver: wire, wire: lan2, modules: [nothing]}\n',
     )
-    const said = await run(`node run ${bad}`)
-    expect(said.code).toBe(1)
-    expect(said.stderr).toContain('link w1: no module named "nothing"')
+    const output = await run(`node run ${bad}`)
+    expect(output.code).toBe(1)
+    expect(output.stderr).toContain('link w1: no module named "nothing"')
     expect((await run('node status n1')).code).toBe(1)
   })
 
@@ -180,10 +180,10 @@ describe('cli/node status, stop', () => {
 
   it('an unknown node: exit code 1, and a guess', async () => {
     await start()
-    const said = await run('plumb n2')
-    expect(said.code).toBe(1)
-    expect(said.stderr).toContain('no node named "n2" is running')
-    expect(said.stderr).toContain('did you mean "n1"?')
+    const output = await run('plumb n2')
+    expect(output.code).toBe(1)
+    expect(output.stderr).toContain('no node named "n2" is running')
+    expect(output.stderr).toContain('did you mean "n1"?')
   })
 })
 
@@ -193,9 +193,9 @@ describe('cli/plumb', () => {
     file = configFile('n1', `links: [${link}]\n`)
     await start()
     for (const line of ['plumb n1 remove w0 ether', 'plumb n1 pop w0']) {
-      const said = await run(line)
-      expect(said.code).toBe(1)
-      expect(said.stderr).toContain('w0 needs ether: without it, IP cannot reach any host on the link')
+      const output = await run(line)
+      expect(output.code).toBe(1)
+      expect(output.stderr).toContain('w0 needs ether: without it, IP cannot reach any host on the link')
     }
     expect((await run('plumb n1')).stdout).toContain('ether')
     expect((await run('plumb n1 remove w0 ether --force')).stdout).not.toContain('ether')
@@ -251,9 +251,9 @@ describe('cli/plumb', () => {
       path,
       `export const boom = { name: 'boom', hiwat: 1, lowat: 0, open: () => 0, close() {}, read: ${side}, write: ${side} }`,
     )
-    const said = await run(`plumb n1 push w0 ${path}`)
-    expect(said.code).toBe(1)
-    expect(said.stderr).toContain('boom threw on its first message')
+    const output = await run(`plumb n1 push w0 ${path}`)
+    expect(output.code).toBe(1)
+    expect(output.stderr).toContain('boom threw on its first message')
     expect((await run('plumb n1 dismiss')).stdout).toMatch(
       /^dismissed the failure of boom on w0: w0 is open now/,
     )
@@ -299,10 +299,10 @@ describe('cli/plumb', () => {
     await run('plumb n1 push w0 null')
     expect((await run('plumb n1 set w0 loss=3%')).stdout).toContain('loss=3%')
     await run('plumb n1 push w0 impair')
-    const said = await run('plumb n1 set w0 loss=4%')
-    expect(said.code).toBe(2)
-    expect(said.stderr).toContain('w0 has 2 modules with settings: which one is meant?')
-    expect(said.stderr).toContain('set w0 impair|impair#2 loss=VALUE')
+    const output = await run('plumb n1 set w0 loss=4%')
+    expect(output.code).toBe(2)
+    expect(output.stderr).toContain('w0 has 2 modules with settings: which one is meant?')
+    expect(output.stderr).toContain('set w0 impair|impair#2 loss=VALUE')
   })
 
   it.each([
@@ -327,8 +327,8 @@ describe('cli/plumb', () => {
     ['plumb n1 show w8', 1, 'has no link or stream "w8"'],
   ])('%s: exit code %i', async (line, code, text) => {
     await start()
-    const said = await run(line)
-    expect(said.code).toBe(code)
-    expect(said.stderr).toContain(text)
+    const output = await run(line)
+    expect(output.code).toBe(code)
+    expect(output.stderr).toContain(text)
   })
 })

@@ -19,13 +19,13 @@ import type { Features } from '../../../node/features.ts'
 import { collectLessOften, tuneCompiler } from '../../../node/loop/tune-v8.ts'
 import { agentOf, nodeHooks } from '../../../node/plugin.ts'
 import {
-  type LifeOutcome,
-  type LifeProcess,
+  type IncarnationOutcome,
+  type IncarnationProcess,
   NODE_FILE_BYTES_MAX,
   type NodePlan,
   type RunNode,
-  runLife,
-} from '../../../node/process/node-life.ts'
+  runIncarnation,
+} from '../../../node/process/incarnation.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -97,7 +97,7 @@ export const nodeRun: CommandRun = async invocation => {
     published: published(args),
     tune: () => tuneFor(features, config),
   }
-  const own: LifeProcess = {
+  const own: IncarnationProcess = {
     env: host.env,
     signal,
     outputFlags: [
@@ -105,7 +105,7 @@ export const nodeRun: CommandRun = async invocation => {
       ...(out.quiet ? ['--quiet'] : []),
       ...(args.flag('no-color') ? ['--no-color'] : []),
     ],
-    onReady: ipc => sayReady(invocation, plan, ipc),
+    onReady: ipc => printReady(invocation, plan, ipc),
   }
   if (child !== null) return report(out, await child.run(plan, own))
   const run = (await agentOf(features, config)?.loadSupervisor()) ?? runAlone
@@ -123,7 +123,7 @@ function tuneFor(features: Features, { services }: NodeConfig): void {
 /** @returns null unless the supervisor of a managed node has started this process */
 async function joinSupervisor(
   features: Features,
-  env: LifeProcess['env'],
+  env: IncarnationProcess['env'],
 ): Promise<{ text: string; run: RunNode } | null> {
   for (const { agent } of nodeHooks(features)) {
     const child = await agent?.joinSupervisor(env)
@@ -132,9 +132,9 @@ async function joinSupervisor(
   return null
 }
 
-function runAlone(plan: NodePlan, { signal, onReady }: LifeProcess): Promise<LifeOutcome> {
+function runAlone(plan: NodePlan, { signal, onReady }: IncarnationProcess): Promise<IncarnationOutcome> {
   const servers: { close(): unknown }[] = []
-  return runLife(plan, {
+  return runIncarnation(plan, {
     signal,
     async onReady(node) {
       for (const port of plan.published) {
@@ -228,7 +228,11 @@ function controlPath(
   return config.control ?? controlSocketPath(config.name, undefined, env)
 }
 
-function sayReady({ args, out, host }: Invocation, { config, control }: NodePlan, ipc: string | null): void {
+function printReady(
+  { args, out, host }: Invocation,
+  { config, control }: NodePlan,
+  ipc: string | null,
+): void {
   const document = { ready: true, name: config.name, pid: process.pid, control, ipc }
   const ports = [control === null ? '' : `, control port ${control}`, ipc === null ? '' : `, IPC port ${ipc}`]
   if (out.json) host.stderr.write(`${JSON.stringify(document)}\n`)
@@ -255,7 +259,7 @@ function printEvent({ out, host }: Invocation, event: NodeEvent): void {
   )
 }
 
-function report(out: Output, { leak, ...outcome }: LifeOutcome): number {
+function report(out: Output, { leak, ...outcome }: IncarnationOutcome): number {
   const { name, arenaWhole, fault } = outcome
   out.report(outcome)
   out.note(`${name} ended: ${arenaWhole ? 'the arena is whole' : leak}`)

@@ -25,7 +25,7 @@ it('"node stop" sees the end of a node on another machine, whose socket stays', 
   const path = join(directory, 'n1.sock')
   await once(launcher.listen(path), 'listening')
   const env = { PUTNEXT_STATE_DIR: directory }
-  const said = await runLine({ commands: COMMANDS, groups: GROUPS }, `node stop ${path}`, { env })
-  expect(said.stdout).toBe('n1 ended\n')
+  const output = await runLine({ commands: COMMANDS, groups: GROUPS }, `node stop ${path}`, { env })
+  expect(output.stdout).toBe('n1 ended\n')
   expect(asked).toEqual(['/status', '/shutdown', '/status?only=services', '/status?only=services'])
 })

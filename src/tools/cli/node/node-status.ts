@@ -47,7 +47,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
   const { servicesText } = await import('../../../node/config/services-text.ts')
   const { name, version, pid, uptimeSeconds, arena, services, dns } = status
   const features = await host.features()
-  const { warnings, lines } = await remarksOn(features, status, args.required('NODE'))
+  const { warnings, lines } = await notesOn(features, status, args.required('NODE'))
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
     ...(status.nodesInProcess === undefined ? [] : [sharingLine(status.nodesInProcess)]),
@@ -73,7 +73,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
 }
 
 /** The failed modules, and the text of the plug-ins. @param node - its name on the command line */
-async function remarksOn(features: Features, status: NodeStatus, node: string) {
+async function notesOn(features: Features, status: NodeStatus, node: string) {
   const texts = await Promise.all(toolHooks(features).flatMap(plugin => plugin.statusText?.(status) ?? []))
   const failures = (status.failedModules ?? []).map(one => ({
     message: failureText(one),
@@ -120,7 +120,7 @@ async function allNodes(invocation: Invocation): Promise<number | undefined> {
   const lines = (out.json ? [] : found).map(async ({ name, alive, status, trouble }) => {
     if (status === null) return `${name}: ${alive ? trouble : 'dead'}`
     const features = await invocation.host.features()
-    const warnings = (await remarksOn(features, status, name)).warnings.map(({ message }) => `; ${message}`)
+    const warnings = (await notesOn(features, status, name)).warnings.map(({ message }) => `; ${message}`)
     return `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${warnings.join('')}`
   })
   out.report({ nodes }, (await Promise.all(lines)).join('\n') || 'no node is running')

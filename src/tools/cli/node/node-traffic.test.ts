@@ -38,9 +38,9 @@ afterEach(async () => {
 
 describe('cli/ping', () => {
   it('tells replies and statistics as ping(8) does', async () => {
-    const said = await run(`ping n1 10.0.0.1 -c 2 -i 1ms -s 100 -W ${HANG_S}s`)
-    expect(said.code).toBe(0)
-    const lines = said.stdout.split('\n')
+    const output = await run(`ping n1 10.0.0.1 -c 2 -i 1ms -s 100 -W ${HANG_S}s`)
+    expect(output.code).toBe(0)
+    const lines = output.stdout.split('\n')
     expect(lines[0]).toBe('PING 10.0.0.1 from n1: 100 data bytes')
     expect(lines[1]).toMatch(/^108 bytes from 10\.0\.0\.1: icmp_seq=1 ttl=64 time=\d+\.\d{3} ms$/)
     expect(lines.slice(3, 6)).toEqual([
@@ -60,27 +60,27 @@ describe('cli/ping', () => {
   })
 
   it('no reply at all ends with 1, no address with 2', async () => {
-    const said = await run('ping n1 10.9.9.9 -c 1')
-    expect(said.code).toBe(1)
-    expect(said.stdout).toContain('no route to the network: icmp_seq=1')
+    const output = await run('ping n1 10.9.9.9 -c 1')
+    expect(output.code).toBe(1)
+    expect(output.stdout).toContain('no route to the network: icmp_seq=1')
     expect(await run('ping n1 somewhere')).toMatchObject({ code: 2 })
   })
 
   it('interrupted, it still tells the statistics', async () => {
     const interrupt = new AbortController()
-    const said = await run(`ping n1 10.0.0.1 -c 1000 -i 10ms -W ${HANG_S}s`, {
+    const output = await run(`ping n1 10.0.0.1 -c 1000 -i 10ms -W ${HANG_S}s`, {
       signal: interrupt.signal,
       onOutput: stdout => void (stdout.includes('bytes from') && interrupt.abort()),
     })
-    expect(said.code).toBe(130)
-    expect(said.stdout).toContain('ping statistics')
+    expect(output.code).toBe(130)
+    expect(output.stdout).toContain('ping statistics')
   })
 })
 
 describe('cli/nc -u', () => {
   it('sends stdin and prints what comes back', async () => {
-    const said = await run('nc -u n1 10.0.0.1 7 -w 500ms', { stdin: 'hello\n' })
-    expect(said).toMatchObject({ code: 0, stdout: 'hello\n' })
+    const output = await run('nc -u n1 10.0.0.1 7 -w 500ms', { stdin: 'hello\n' })
+    expect(output).toMatchObject({ code: 0, stdout: 'hello\n' })
     const { stdout } = await run('nc -u n1 10.0.0.1 7 -w 500ms --json', { stdin: 'hello\n' })
     expect(JSON.parse(stdout)).toMatchObject({ result: { sent: 1, received: 1 } })
   })
@@ -99,9 +99,9 @@ describe('cli/nc -u', () => {
     ['nc -u n1 10.0.0.1 99999', 'is not a port'],
     ['nc -u -l n1 10.0.0.1 7', 'only a PORT'],
   ])('%s: exit code 2', async (line, text) => {
-    const said = await run(line)
-    expect(said.code).toBe(2)
-    expect(said.stderr).toContain(text)
+    const output = await run(line)
+    expect(output.code).toBe(2)
+    expect(output.stderr).toContain(text)
   })
 })
 
@@ -129,9 +129,12 @@ describe('cli/capture', () => {
     const capturing = run(`capture n1 --at lo -w ${file} --count 3 --json`)
     await until(async () => (await run('plumb n1 show lo')).stdout.includes('capture'), 'the capture runs')
     await run(`ping n1 10.0.0.1 -c 3 -i 1ms -W ${HANG_S}s`)
-    const said = await capturing
-    expect(JSON.parse(said.stdout)).toMatchObject({ ok: true, result: { file, recorded: 3, notRecorded: 0 } })
-    expect(said.stderr).toContain('capturing to')
+    const output = await capturing
+    expect(JSON.parse(output.stdout)).toMatchObject({
+      ok: true,
+      result: { file, recorded: 3, notRecorded: 0 },
+    })
+    expect(output.stderr).toContain('capturing to')
     expect(readPcapng(readFileSync(file)).packets).toHaveLength(3)
   })
 
@@ -164,9 +167,9 @@ describe('cli/capture', () => {
     ['capture n1 -w /dev/full', 1, 'was interrupted: cannot write /dev/full: the disk is full'],
     ['capture n1 -w /nonexistent/x', 1, 'cannot write /nonexistent/x: there is no folder /nonexistent'],
   ])('%s: exit code %i', async (line, code, text) => {
-    const said = await run(line.replace('FILE', join(directory, 'x.pcapng')))
-    expect(said.code).toBe(code)
-    expect(said.stderr).toContain(text)
+    const output = await run(line.replace('FILE', join(directory, 'x.pcapng')))
+    expect(output.code).toBe(code)
+    expect(output.stderr).toContain(text)
   })
 
   it('replaces an existing file only once it has started', async () => {

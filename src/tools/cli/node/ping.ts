@@ -71,10 +71,10 @@ export function resultText(result: EchoResult): string {
 
 export function summaryText(summary: PingSummary): string {
   const { address, sent, received, lossPercent, rtt, late } = summary
-  const remark = late
+  const note = late
     ? `\n${late.count} of the lost came late, after up to ${late.max.toFixed(3)} ms; a longer --timeout counts them`
     : ''
-  const head = `--- ${address} ping statistics ---\n${sent} packets transmitted, ${received} received, ${lossPercent}% packet loss${remark}`
+  const head = `--- ${address} ping statistics ---\n${sent} packets transmitted, ${received} received, ${lossPercent}% packet loss${note}`
   if (rtt === null) return head
   const times = [rtt.min, rtt.avg, rtt.max, rtt.mdev].map(ms => ms.toFixed(3)).join('/')
   return `${head}\nrtt min/avg/max/mdev = ${times} ms`

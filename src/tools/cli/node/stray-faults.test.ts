@@ -83,13 +83,13 @@ function start(...words: string[]): {
   let text = ''
   const told = (what: string): Promise<void> =>
     new Promise((resolve, reject) => {
-      const look = (chunk = ''): void => {
+      const poll = (chunk = ''): void => {
         text += String(chunk)
         if (text.includes(what)) resolve()
       }
-      look()
-      child.stdout.on('data', look)
-      child.stderr.on('data', look)
+      poll()
+      child.stdout.on('data', poll)
+      child.stderr.on('data', poll)
       void ended.then(code => reject(new Error(`ended with ${code}: ${text}`)))
     })
   const end = (): Promise<number | null> => {

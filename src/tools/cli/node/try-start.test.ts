@@ -43,10 +43,10 @@ describe('--dry-run', () => {
   })
 
   it('warns of modules that would never run, and does not say that nothing is wrong', async () => {
-    const said = await run(['node', 'run', write({ autopush: { serial: ['null'] } }), '--dry-run'])
-    expect(said.code).toBe(0)
-    expect(said.stderr).toContain('no driver is named "serial"')
-    expect(said.stdout).toContain('it can start, with 1 warning')
+    const output = await run(['node', 'run', write({ autopush: { serial: ['null'] } }), '--dry-run'])
+    expect(output.code).toBe(0)
+    expect(output.stderr).toContain('no driver is named "serial"')
+    expect(output.stdout).toContain('it can start, with 1 warning')
   })
 
   it('warns of them in a lab too, with the name of the node', async () => {
@@ -56,9 +56,9 @@ describe('--dry-run', () => {
       nodes: { a: { replace: { udp: 'plain-udp' } }, b: null },
       links: ['a -- b'],
     }
-    const said = await run(['lab', 'up', write(lab), '--dry-run'])
-    expect(said.code).toBe(0)
-    expect(said.stderr).toMatch(/node a: .*uses the built-in TCP/)
+    const output = await run(['lab', 'up', write(lab), '--dry-run'])
+    expect(output.code).toBe(0)
+    expect(output.stderr).toMatch(/node a: .*uses the built-in TCP/)
   })
 
   it('opens no device, writes no file and runs no program', async () => {

@@ -13,7 +13,7 @@ import type { Invocation } from '../command.ts'
 import { noteFarPath } from '../remote/node-target.ts'
 
 /** Interval in ms for polling the file. */
-const LOOK_MS = 200
+const POLL_MS = 200
 
 export async function reload(
   { args, out, signal }: Invocation,
@@ -50,7 +50,7 @@ export async function reload(
       }
     }
     for (const fault of await faults.news()) out.warn(fault)
-    await delay(LOOK_MS, undefined, { signal }).catch(() => {})
+    await delay(POLL_MS, undefined, { signal }).catch(() => {})
   }
   out.report({ reloads })
 }
@@ -110,10 +110,10 @@ class Faults {
   /** Summarizes a fault: its message, and the first stack frame in the module's file, or else in one that it imports. */
   private relevantLines(text: string): string[] {
     const [what] = text.split('\n')
-    const places = withImports([this.file]).flatMap(file => {
+    const paths = withImports([this.file]).flatMap(file => {
       const line = lineInFile(text, existsSync(file) ? realpathSync(file) : file)
       return line === null ? [] : `${what}\n  at ${file}:${line}`
     })
-    return places.slice(0, 1)
+    return paths.slice(0, 1)
   }
 }

@@ -60,17 +60,17 @@ export const route: CommandRun = async invocation => {
   if (!isChange && Object.values(how).some(value => value !== undefined))
     throw new UsageError('--via, --link, --metric and --type are for add and remove')
   if (how.type && (how.via || how.link)) throw new UsageError('a blackhole has no --via or --link')
-  const place = findInLab(invocation)
-  if (action === 'add' && !how.via && !how.type) how.link ||= onlyLink(place)
-  const isOfLab = place !== null && place.node.kind === 'linux'
+  const labNode = findInLab(invocation)
+  if (action === 'add' && !how.via && !how.type) how.link ||= onlyLink(labNode)
+  const isOfLab = labNode !== null && labNode.node.kind === 'linux'
   const features = await invocation.host.features()
-  const lab = isOfLab ? await openLab(features, place.lab.name, stateDirectory(host.env)) : null
-  const elsewhere = lab && (await lab.enter(invocation, { node: place!.node.name }))
+  const lab = isOfLab ? await openLab(features, labNode.lab.name, stateDirectory(host.env)) : null
+  const elsewhere = lab && (await lab.enter(invocation, { node: labNode!.node.name }))
   if (elsewhere !== null) return elsewhere
   const namespaces = lab?.namespaces()
-  const table = namespaces ? kernelTable(namespaces, place!.node.name) : stackTable(nodeClient(invocation))
-  if (!isChange) return await show(invocation, table, to && addressOf(to, place))
-  const wanted = spelledOut(features, { ...how, to: prefixOf(to!, how.via) }, place)
+  const table = namespaces ? kernelTable(namespaces, labNode!.node.name) : stackTable(nodeClient(invocation))
+  if (!isChange) return await show(invocation, table, to && addressOf(to, labNode))
+  const wanted = spelledOut(features, { ...how, to: prefixOf(to!, how.via) }, labNode)
   await (action === 'add' ? add : remove)(table, wanted)
   out.note(`${action === 'add' ? 'added' : 'removed'} the ${table.name}'s route to ${wanted.to}`)
   out.report({ action, table: table.name, route: wanted })
@@ -78,14 +78,14 @@ export const route: CommandRun = async invocation => {
 }
 
 /** @throws UsageError unless the node is in a lab, and has one link */
-function onlyLink(place: NodeInLab | null): string {
-  const [link, other] = place === null ? [] : linksOf(place.lab, place.node.name)
+function onlyLink(labNode: NodeInLab | null): string {
+  const [link, other] = labNode === null ? [] : linksOf(labNode.lab, labNode.node.name)
   if (link === undefined || other !== undefined) throw new UsageError('add needs --via or --link')
   return link.name
 }
 
-function addressOf(word: string, place: NodeInLab | null): string {
-  const address = isIP(word) ? word : place?.lab.nodes.find(({ name }) => name === word)?.addresses[0]
+function addressOf(word: string, labNode: NodeInLab | null): string {
+  const address = isIP(word) ? word : labNode?.lab.nodes.find(({ name }) => name === word)?.addresses[0]
   if (address === undefined)
     throw new UsageError(`"${word}" is neither an address nor a node of the same lab`)
   return cidrAddress(address)
@@ -100,9 +100,9 @@ function prefixOf(word: string, via = ''): string {
 }
 
 /** Replaces the names of a lab's nodes and links. Other addresses and interfaces are left to the table to judge. */
-function spelledOut(features: Features, route: RouteConfig, place: NodeInLab | null): RouteConfig {
-  if (place === null || (!route.via && !route.link)) return route
-  const { lab, node } = place
+function spelledOut(features: Features, route: RouteConfig, labNode: NodeInLab | null): RouteConfig {
+  if (labNode === null || (!route.via && !route.link)) return route
+  const { lab, node } = labNode
   try {
     const found = resolveRoute(features, lab, node.name, route)[0]!
     return { ...route, via: found.via, link: linkOfRoute(lab, node.name, found) }

@@ -19,7 +19,7 @@ import { runChild } from './child.ts'
 import { socksAdvice, throughSocks } from './socks-programs.ts'
 
 /** Timeout in ms for a client to send its destination. */
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 /** Maximum concurrent connections. */
 const CONNECTIONS_MAX = 1_024
 /** Longest wait for the last data of a command that has ended, in ms. */
@@ -41,7 +41,7 @@ export const socks: CommandRun = async invocation => {
   const isShared = args.string('from') !== undefined
   const server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
     sockets.add(socket.on('error', () => {}).on('close', () => sockets.delete(socket)))
-    socket.setTimeout(PATIENCE_MS, () => socket.destroy())
+    socket.setTimeout(TIMEOUT_MS, () => socket.destroy())
     const isAdmitted = isShared || userOfClient(socket) === 'own'
     void serveProxy(socket, async ({ host, port }) => {
       if (!isAdmitted) {

@@ -107,7 +107,7 @@ describe('cli/curl', () => {
       'HTTP/1.1 302 Elsewhere',
       'HTTP/1.1 200 OK',
     ])
-    const said = await ours('--json', 'http://a:secret@a.test:PORT/')
-    expect([JSON.parse(said).ok, said.includes('secret')]).toEqual([true, false])
+    const output = await ours('--json', 'http://a:secret@a.test:PORT/')
+    expect([JSON.parse(output).ok, output.includes('secret')]).toEqual([true, false])
   })
 })

@@ -81,8 +81,8 @@ describe('cli/nc on TCP', () => {
   it('sends stdin, its end too, and prints what comes back', async () => {
     const text = 'hello\n'.repeat(100_000)
     expect(await run('nc n1 10.0.0.1 7', { stdin: text })).toMatchObject({ code: 0, stdout: text })
-    const said = await run('nc n1 fd00::1 7 --json', { stdin: 'hello' })
-    expect(document(said).result).toMatchObject({
+    const output = await run('nc n1 fd00::1 7 --json', { stdin: 'hello' })
+    expect(document(output).result).toMatchObject({
       sent: 5,
       received: 5,
       local: { address: 'fd00::1' },
@@ -155,9 +155,9 @@ describe('cli/nc on TCP', () => {
     ['nc -u -l n1 7', 1, "UDP port 7 is in use on this node\n  hint: the node's own service echo has it"],
     ['nc -z n1 10.0.0.1 10-12', 1, 'none is open of 3 ports'],
   ])('%s: exit code %i', async (line, code, text) => {
-    const said = await run(line)
-    expect(said.code).toBe(code)
-    expect(said.stderr).toContain(text)
+    const output = await run(line)
+    expect(output.code).toBe(code)
+    expect(output.stderr).toContain(text)
   })
 })
 
@@ -183,8 +183,8 @@ describe('cli/curl and the file service', () => {
   })
 
   it('--json: how it went, as a document', async () => {
-    const said = await run('curl n1 http://10.0.0.1/file.txt -H Range:bytes=2-5 --json')
-    expect(document(said)).toMatchObject({
+    const output = await run('curl n1 http://10.0.0.1/file.txt -H Range:bytes=2-5 --json')
+    expect(document(output)).toMatchObject({
       ok: true,
       result: {
         status: 206,
@@ -211,9 +211,9 @@ describe('cli/curl and the file service', () => {
     const target = join(directory, 'none.txt')
     expect((await run(`curl n1 -f 10.0.0.1/none -o ${target}`)).code).toBe(22)
     expect(existsSync(target)).toBe(false)
-    const said = await run('curl n1 -f 10.0.0.1/none --json')
-    expect(said.code).toBe(22)
-    expect(document(said)).toMatchObject({
+    const output = await run('curl n1 -f 10.0.0.1/none --json')
+    expect(output.code).toBe(22)
+    expect(document(output)).toMatchObject({
       ok: false,
       error: { code: 'ERR_HTTP_STATUS', message: 'the server answered with 404 Not Found' },
       result: { status: 404, bytes: 0, file: null },
@@ -222,16 +222,16 @@ describe('cli/curl and the file service', () => {
       error: { code: 'ERR_CONN_REFUSED' },
     })
     expect(await run(['curl', 'n1', '-X', 'BAD METHOD', '10.0.0.1/'])).toMatchObject({ code: 2 })
-    expect(said.stdout).not.toContain('"body"')
+    expect(output.stdout).not.toContain('"body"')
     expect((await run('curl n1 http://node.test/file.txt --resolve node.test:80:10.0.0.1')).stdout).toBe(TEXT)
   })
 
   it('-o blames the file, not the URL, and says which folder is missing', async () => {
     const [lost, folder] = [join(directory, 'missing', 'folder', 'x'), join(directory, 'www')]
-    const said = await run(`curl n1 10.0.0.1/file.txt -o ${lost}`)
-    expect(said.code).toBe(1)
-    expect(said.stderr).toContain(`there is no folder ${join(directory, 'missing', 'folder')}`)
-    expect(said.stderr).not.toContain('http://')
+    const output = await run(`curl n1 10.0.0.1/file.txt -o ${lost}`)
+    expect(output.code).toBe(1)
+    expect(output.stderr).toContain(`there is no folder ${join(directory, 'missing', 'folder')}`)
+    expect(output.stderr).not.toContain('http://')
     expect((await run(`curl n1 10.0.0.1/file.txt -o ${folder}`)).stderr).toContain(
       `${folder}: it is a folder`,
     )
@@ -251,9 +251,9 @@ describe('cli/curl and the file service', () => {
     ['curl n1 https://10.0.0.1:80/', 1, 'https://10.0.0.1:80/: the server does not speak TLS there'],
     ['curl n1 no-such-name.invalid/', 1, 'no address for the name'],
   ])('%s: exit code %i', async (line, code, text) => {
-    const said = await run(line)
-    expect(said.stderr).toContain(text)
-    expect(said.code).toBe(code)
+    const output = await run(line)
+    expect(output.stderr).toContain(text)
+    expect(output.code).toBe(code)
   })
 })
 
@@ -264,10 +264,10 @@ describe('cli/serve', () => {
     await until(async () => (await run('curl n1 10.0.0.1:8080/file.txt')).stdout === TEXT, 'it serves')
     await run('curl n1 10.0.0.1:8080/none')
     interrupt.abort()
-    const said = await serving
-    expect(said.code).toBe(0)
-    expect(said.stderr).toContain('is served at http://10.0.0.1:8080/ and http://[fd00::1]:8080/')
-    expect(said.stdout).toMatch(/GET \/file\.txt 200 20 B \d+\.\d ms\n.+GET \/none 404 10 B/)
+    const output = await serving
+    expect(output.code).toBe(0)
+    expect(output.stderr).toContain('is served at http://10.0.0.1:8080/ and http://[fd00::1]:8080/')
+    expect(output.stdout).toMatch(/GET \/file\.txt 200 20 B \d+\.\d ms\n.+GET \/none 404 10 B/)
     expect((await run('curl n1 10.0.0.1:8080/file.txt')).code).toBe(1)
   })
 
@@ -297,9 +297,9 @@ describe('cli/serve', () => {
     ['serve n1 . --port 7', 1, ''],
     ['serve n1 . --symlinks some', 2, 'none of none, inside, all'],
   ])('%s: exit code %i', async (line, code, text) => {
-    const said = await run(line)
-    expect(said.code).toBe(code)
-    expect(said.stderr).toContain(text)
+    const output = await run(line)
+    expect(output.code).toBe(code)
+    expect(output.stderr).toContain(text)
   })
 })
 
@@ -309,8 +309,8 @@ describe('cli: commands that are cut short', () => {
     async line => {
       const interrupt = new AbortController()
       const onOutput = (text: string): void => void (/bytes from|open|hello/.test(text) && interrupt.abort())
-      const said = await run(line, { signal: interrupt.signal, stdin: 'hello', onOutput })
-      expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('cut short') })
+      const output = await run(line, { signal: interrupt.signal, stdin: 'hello', onOutput })
+      expect(output).toMatchObject({ code: 130, stderr: expect.stringContaining('cut short') })
     },
   )
 
@@ -356,10 +356,10 @@ describe('cli: commands that are cut short', () => {
 
 describe('cli/iperf', () => {
   it('against its own service: shown as iperf3 shows it', async () => {
-    const said = await run('iperf n1 -c 10.0.0.1 -n 20M -P 2')
-    expect(said.code).toBe(0)
-    expect(said.stdout).toMatch(/\[ {2}1\] local 10\.0\.0\.1 port \d+ connected to 10\.0\.0\.1 port 5201/)
-    expect(said.stdout).toMatch(
+    const output = await run('iperf n1 -c 10.0.0.1 -n 20M -P 2')
+    expect(output.code).toBe(0)
+    expect(output.stdout).toMatch(/\[ {2}1\] local 10\.0\.0\.1 port \d+ connected to 10\.0\.0\.1 port 5201/)
+    expect(output.stdout).toMatch(
       /\[SUM\] +0\.00-\d+\.\d+ +sec +20\.0 MBytes +[\d.]+ [GM]bits\/sec +\d+ +sender/,
     )
   })
@@ -390,18 +390,18 @@ describe('cli/iperf', () => {
   })
 
   it('-u: what was lost, and the jitter', async () => {
-    const said = await run('iperf n1 -c 10.0.0.1 -u -t 1 -b 10M -P 2')
-    expect(said.code).toBe(0)
+    const output = await run('iperf n1 -c 10.0.0.1 -u -t 1 -b 10M -P 2')
+    expect(output.code).toBe(0)
     // A busy machine may lose some: what matters is that they are counted.
-    expect(said.stdout).toMatch(/\[SUM\] .*Mbits\/sec +\d+\.\d{3} ms {2}\d+\/\d+ \([\d.]+%\) +receiver/)
-    expect(said.stdout).not.toMatch(/ 0\d\.\d{3} ms/)
+    expect(output.stdout).toMatch(/\[SUM\] .*Mbits\/sec +\d+\.\d{3} ms {2}\d+\/\d+ \([\d.]+%\) +receiver/)
+    expect(output.stdout).not.toMatch(/ 0\d\.\d{3} ms/)
     expect((await run('iperf n1 -c 10.0.0.1 -u -l 8')).stderr).toContain('a datagram has 16 to 65507 bytes')
   })
 
   it('-s: a port that is taken is told with who has it', async () => {
-    const said = await run('iperf n1 -s')
-    expect(said.code).toBe(1)
-    expect(said.stderr).toContain(
+    const output = await run('iperf n1 -s')
+    expect(output.code).toBe(1)
+    expect(output.stderr).toContain(
       "TCP port 5201 is in use on this node\n  hint: the node's own service iperf has it",
     )
   })
@@ -410,20 +410,20 @@ describe('cli/iperf', () => {
     const serving = run('iperf n1 -s -1 -p 5300')
     await until(async () => (await run('nc -z n1 10.0.0.1 5300')).code === 0, 'it listens')
     expect((await run('iperf n1 -c 10.0.0.1 -p 5300 -n 1M --bidir')).code).toBe(0)
-    const said = await serving
-    expect(said.stdout).toContain('Accepted connection from')
-    expect(said.stdout).toMatch(/RX .*receiver/)
+    const output = await serving
+    expect(output.stdout).toContain('Accepted connection from')
+    expect(output.stdout).toMatch(/RX .*receiver/)
   })
 
   /** Runs a test of a minute against a server of its own. One side is interrupted once both have two intervals. */
   async function cutShort(side: 'client' | 'server', flags: { client?: string; server?: string } = {}) {
     const stops = { client: new AbortController(), server: new AbortController() }
     const printed = { client: '', server: '' }
-    const start = (who: typeof side, line: string): Promise<Said> =>
-      run(`iperf n1 -p 5300 -i 100ms ${line} ${flags[who] ?? ''}`, {
-        signal: stops[who].signal,
+    const start = (subject: typeof side, line: string): Promise<Said> =>
+      run(`iperf n1 -p 5300 -i 100ms ${line} ${flags[subject] ?? ''}`, {
+        signal: stops[subject].signal,
         onOutput: text => {
-          printed[who] = text
+          printed[subject] = text
         },
       })
     const serving = start('server', '-s')
@@ -485,9 +485,9 @@ describe('cli/iperf', () => {
     ['iperf n1 -c 10.0.0.1 -p 5999', 1, 'port 5999'],
     ['iperf n1 -c 10.0.0.1 -p 7', 1, 'is an iperf3 server running there'],
   ])('%s: exit code %i', async (line, code, text) => {
-    const said = await run(line)
-    expect(said.stderr).toContain(text)
-    expect(said.code).toBe(code)
+    const output = await run(line)
+    expect(output.stderr).toContain(text)
+    expect(output.code).toBe(code)
   })
 
   it('amounts are read as iperf3 reads them', () => {

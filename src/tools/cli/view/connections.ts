@@ -143,14 +143,13 @@ function formatConnections(listed: readonly ListedConnection[], width: number): 
     'RETRANS',
   ]
   const [head, ...lines] = tableRows([heads, ...rows], width)
-  const remark = ({ rate, received, sent }: ListedConnection): string =>
+  const note = ({ rate, received, sent }: ListedConnection): string =>
     (rate ?? 0) > 0 && received > 2 * sent
       ? '\n  This end mostly receives; RTT to RETRANS describe only what it sends.'
       : ''
   const pace = ({ pacingRate }: ListedConnection): string =>
     pacingRate ? `\n  It is paced at ${bitsText(8 * pacingRate)}.` : ''
-  return [
-    head,
-    ...listed.map((one, at) => `${lines[at]}\n  ${one.limit.text}${pace(one)}${remark(one)}`),
-  ].join('\n')
+  return [head, ...listed.map((one, at) => `${lines[at]}\n  ${one.limit.text}${pace(one)}${note(one)}`)].join(
+    '\n',
+  )
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { readLab } from '../../../entry/lab.ts'
-import { LabProcess, type RunNews } from '../../view/live/lab-process.ts'
+import { LabProcess, type RunMessage } from '../../view/live/lab-process.ts'
 
 const MODULE = `export default { name: 'hop', hiwat: 2, lowat: 1, read: { put() {} }, write: { put() {} },
   open: () => ({}), close() {} }`
@@ -16,12 +16,12 @@ it('a module name that no file defines is reported with the names that the files
   writeFileSync(file, LAB)
   writeFileSync(join(folder, 'hop.mjs'), MODULE)
   const topology = readLab(file, { mode: 'sim' })
-  const news: RunNews[] = []
+  const update: RunMessage[] = []
   const order = { file, topology, files: [], state: join(folder, 's'), pace: undefined }
-  const child = new LabProcess(order, one => news.push(one))
+  const child = new LabProcess(order, one => update.push(one))
   onTestFinished(() => child.stop())
   await child.ended
-  expect(news.at(-1)).toMatchObject({
+  expect(update.at(-1)).toMatchObject({
     mistake: { text: expect.stringMatching(/no module named "hpo".*hop\.mjs defines the module "hop"/) },
   })
 })

@@ -6,7 +6,7 @@ import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import type { Features } from '../../../node/features.ts'
 import { hasCause, StackError } from '../../../stack/base/errors.ts'
 import { endIfStalledOrphan } from '../../../stack/host/process/own-process.ts'
-import type { RunNews, RunOrder } from '../../view/live/lab-process.ts'
+import type { RunMessage, RunOrder } from '../../view/live/lab-process.ts'
 import { startFeed } from '../../view/open-feed.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -14,7 +14,7 @@ import { UsageError } from '../exit-codes.ts'
 /** Time between two heartbeats, in ms. */
 const BEAT_MS = 200
 
-const send = (news: RunNews): Promise<unknown> => new Promise(done => process.send!(news, done))
+const send = (update: RunMessage): Promise<unknown> => new Promise(done => process.send!(update, done))
 
 /** A stack knows only the names of its modules. The check of the lab's files also says which file defines which. */
 async function explained(features: Features, error: unknown, { topology }: RunOrder): Promise<unknown> {

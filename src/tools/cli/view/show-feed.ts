@@ -58,12 +58,12 @@ export async function showPage(
 ): Promise<number> {
   await out.beginDaemon()
   signal.throwIfAborted()
-  const place = {
+  const endpoint = {
     address: args.string('address'),
     port: args.number('port'),
     needsTicket: args.flag('ticket'),
   }
-  const page = await openPage(shown, place)
+  const page = await openPage(shown, endpoint)
   const closed = new AbortController()
   try {
     const work = meanwhile()

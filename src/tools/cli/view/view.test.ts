@@ -34,9 +34,12 @@ describe('view', () => {
     const second = await show('view --present')
     await second.when(({ extent, abilities }) => abilities !== null && extent.seconds > 0)
     expect((await second.ask<LabAnswer>('lab')).opening.presents).toBe(true)
-    const said = await first.stop()
-    expect(said).toMatchObject({ code: 0, stdout: `x is at http://127.0.0.1:${first.port}/ until Ctrl-C\n` })
-    expect(said.stderr).toContain('x is not up, so it runs in one process')
+    const output = await first.stop()
+    expect(output).toMatchObject({
+      code: 0,
+      stdout: `x is at http://127.0.0.1:${first.port}/ until Ctrl-C\n`,
+    })
+    expect(output.stderr).toContain('x is not up, so it runs in one process')
     await second.when(({ abilities }) => abilities === null)
     expect((await second.stop()).stderr).toContain('x has ended; the web UI shows what happened')
   })
@@ -72,13 +75,13 @@ describe('view', () => {
 
   it.each(['inproc', 'sim'])('prints no address if the lab cannot start in mode %s', async mode => {
     const tooLong = { PUTNEXT_STATE_DIR: join(folder, 'x'.repeat(110)) }
-    const said = await runLine(PROGRAM, `view ${lab} --mode ${mode}`, { env: tooLong })
-    expect(said).toMatchObject({ stdout: '', stderr: expect.stringContaining('too long') })
+    const output = await runLine(PROGRAM, `view ${lab} --mode ${mode}`, { env: tooLong })
+    expect(output).toMatchObject({ stdout: '', stderr: expect.stringContaining('too long') })
   })
 
   it('opens no page after Ctrl-C', async () => {
-    const said = await runLine(PROGRAM, `view ${lab}`, { env, signal: AbortSignal.abort() })
-    expect(said).toMatchObject({ code: 130, stdout: '' })
+    const output = await runLine(PROGRAM, `view ${lab}`, { env, signal: AbortSignal.abort() })
+    expect(output).toMatchObject({ code: 130, stdout: '' })
   })
 
   it.each([
@@ -110,11 +113,11 @@ describe('view', () => {
 describe('lab record', () => {
   it('writes what view shows, also if the file is cut off or lacks its last line end', async () => {
     const zipped = join(folder, 'r.jsonl.gz')
-    const said = await runLine(PROGRAM, `lab record ${lab} --mode sim --seconds 3 -o ${zipped} --json`, {
+    const output = await runLine(PROGRAM, `lab record ${lab} --mode sim --seconds 3 -o ${zipped} --json`, {
       env,
     })
     const text = gunzipSync(readFileSync(zipped)).toString()
-    expect(JSON.parse(said.stdout).result.entries).toBe(text.split('\n').length - 2)
+    expect(JSON.parse(output.stdout).result.entries).toBe(text.split('\n').length - 2)
     const plain = join(folder, 'plain')
     writeFileSync(plain, text.slice(0, -20))
     writeFileSync(zipped, readFileSync(zipped).subarray(0, -40))
@@ -176,18 +179,25 @@ events: [at 0s: iperf a b for=3s name=upload]`,
   })
 
   it('ends a lab that runs after its seconds', async () => {
-    const said = await runLine(PROGRAM, `lab record ${lab} --seconds 0.05 -o ${join(folder, 'live.jsonl')}`, {
-      env,
-    })
-    expect(said).toMatchObject({ code: 0, stdout: expect.stringMatching(/^[1-9]\d* entries/) })
+    const output = await runLine(
+      PROGRAM,
+      `lab record ${lab} --seconds 0.05 -o ${join(folder, 'live.jsonl')}`,
+      {
+        env,
+      },
+    )
+    expect(output).toMatchObject({ code: 0, stdout: expect.stringMatching(/^[1-9]\d* entries/) })
     expect(existsSync(join(env.PUTNEXT_STATE_DIR, 'x'))).toBe(false)
   })
 
   it.skipIf(!existsSync('/dev/full'))(
     titled('ends by itself when the disk is full', !existsSync('/dev/full') ? 'no /dev/full' : ''),
     async () => {
-      const said = await runLine(PROGRAM, `lab record ${lab} -o /dev/full`, { env })
-      expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('ends early: the disk is full') })
+      const output = await runLine(PROGRAM, `lab record ${lab} -o /dev/full`, { env })
+      expect(output).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('ends early: the disk is full'),
+      })
     },
   )
 })

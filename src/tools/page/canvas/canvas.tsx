@@ -52,8 +52,9 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
   const chosen = useSignal<Camera | null>(null)
   const lens = new Lens(size, frame.value, frame.value.type)
   const camera = lens.bounded(chosen.value ?? lens.whole)
-  const look = (to: Camera): void => void (chosen.value = to.scale > lens.whole.scale * 1.001 ? to : null)
-  const zoom = (factor: number, fixed?: CanvasPoint): void => look(lens.zoomed(camera, factor, fixed))
+  const moveCamera = (to: Camera): void =>
+    void (chosen.value = to.scale > lens.whole.scale * 1.001 ? to : null)
+  const zoom = (factor: number, fixed?: CanvasPoint): void => moveCamera(lens.zoomed(camera, factor, fixed))
   const isMeasured = useMeasured(holder)
   const onFocusIn = useFocus(spots)
 
@@ -72,7 +73,7 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
     const [dx, dy] = [event.clientX - start.at.x, event.clientY - start.at.y]
     if (!(start.isDrag ||= Math.hypot(dx, dy) > DRAG_MIN)) return
     const { x, y, scale } = start.camera
-    look(lens.bounded({ x: x - dx / scale, y: y - dy / scale, scale }))
+    moveCamera(lens.bounded({ x: x - dx / scale, y: y - dy / scale, scale }))
   }
 
   function onClick(event: MouseEvent): void {
@@ -99,7 +100,7 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
           onPointerDown={event =>
             (press.current = { at: { x: event.clientX, y: event.clientY }, camera, isDrag: false })
           }
-          onKeyDown={event => stepByKey(event, spots, lens, camera, look)}
+          onKeyDown={event => stepByKey(event, spots, lens, camera, moveCamera)}
           onWheel={onWheel}
           onPointerMove={onPointerMove}
           onClick={onClick}
@@ -178,7 +179,7 @@ function stepByKey(
   spots: readonly Spot[],
   lens: Lens,
   camera: Camera,
-  look: (to: Camera) => void,
+  moveCamera: (to: Camera) => void,
 ): void {
   const at = spots.findIndex(({ id }) => id === spotIdOf(event))
   const [from, direction, factor] = [spots[at], DIRECTIONS[event.key], ZOOMS[event.key]]
@@ -187,8 +188,8 @@ function stepByKey(
     const inOrder = spots.at((at + direction.x + direction.y) % spots.length)!
     const to = event.shiftKey ? inOrder : nextSpot(spots, from, direction)
     elementOf(to.id)?.focus({ preventScroll: true })
-    look(lens.showing(camera, to))
-  } else if (factor !== undefined) look(lens.showing(lens.zoomed(camera, factor), from))
+    moveCamera(lens.showing(camera, to))
+  } else if (factor !== undefined) moveCamera(lens.showing(lens.zoomed(camera, factor), from))
   else if (event.key === 'Enter' || event.key === ' ') openedSpot.value = from.id
   else return
   event.preventDefault()

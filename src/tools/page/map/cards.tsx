@@ -18,7 +18,7 @@ import {
   ratesText,
   rolesText,
   trafficText,
-} from './looks.ts'
+} from './appearance.ts'
 
 /** Most members of a segment whose rates its card lists. */
 const MEMBERS_LISTED = 8

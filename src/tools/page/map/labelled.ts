@@ -3,7 +3,7 @@ import type { Outline } from '../../../node/watch/entries.ts'
 import type { CanvasSize } from '../../map/geometry.ts'
 import { nameLines, settingLines, textSize } from '../../map/labels.ts'
 import { layOutMap, linkId, type MapLayout, ROOMY_MAX } from '../../map/layout.ts'
-import type { LabelLine } from './looks.ts'
+import type { LabelLine } from './appearance.ts'
 
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
 const LABELLED_MAX = 24

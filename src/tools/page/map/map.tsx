@@ -10,9 +10,9 @@ import { openedSpot } from '../canvas/spots.ts'
 import { counted } from '../format.ts'
 import { CaptureBar } from '../plumbing/capture.tsx'
 import { isMoving, lab, now } from '../state.ts'
+import { cableAppearance, faultOf, linkStateText, nodeAppearance, stateLines } from './appearance.ts'
 import { LinkCard, NodeCard } from './cards.tsx'
 import { isCrowdedLab, LabelledMap } from './labelled.ts'
-import { cableLook, faultOf, linkStateText, nodeLook, stateLines } from './looks.ts'
 import { CableLine, LinkLabel, NodeTile, SegmentPill, Traffic } from './shapes.tsx'
 
 /** Speed of the dots on a crowded map, in pixels per second, and the distance after which they repeat. */
@@ -33,11 +33,11 @@ const aspect = computed(() => {
   return exact < 1.15 ? 1 : exact < 1.5 ? 1.3 : exact < 2 ? 1.7 : 2.5
 })
 const map = computed(() => new LabelledMap(outline, aspect.value))
-const cableLooks = computed(() => {
+const cableAppearances = computed(() => {
   const moment = now.value?.moment
   const links = isCrowded ? null : outline.links
   return moment
-    ? map.value.layout.cables.map(cable => ({ id: cable.id, ...cableLook(cable, moment, links) }))
+    ? map.value.layout.cables.map(cable => ({ id: cable.id, ...cableAppearance(cable, moment, links) }))
     : []
 })
 const labels = computed(() => {
@@ -45,14 +45,16 @@ const labels = computed(() => {
     const state = now.value?.moment.links[link.name]
     return { id: linkId(link.name), lines: stateLines(faultOf(link, state), state) }
   })
-  return [...cableLooks.value, ...notes].filter(({ lines }) => lines.length > 0)
+  return [...cableAppearances.value, ...notes].filter(({ lines }) => lines.length > 0)
 })
 const layout = computed(() => map.value.fit(labels.value))
 const spots = computed((): Spot[] => [
-  ...[...layout.value.places].map(([id, place]) => ({ id, ...place })),
+  ...[...layout.value.places].map(([id, position]) => ({ id, ...position })),
   ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
 ])
-const looks = computed(() => cableLooks.value.map((look, i) => ({ ...look, cable: layout.value.cables[i]! })))
+const looks = computed(() =>
+  cableAppearances.value.map((look, i) => ({ ...look, cable: layout.value.cables[i]! })),
+)
 const hint = computed(() =>
   now.value?.abilities?.actions.length
     ? 'Click a link to cut or slow it, a node to kill it or to look inside.'
@@ -100,12 +102,12 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
           key={node.name}
           node={node}
           layout={layout.value}
-          {...nodeLook(node, moment)}
+          {...nodeAppearance(node, moment)}
           {...(isCompact && { status: '' })}
         />
       ))}
       {labels.value.map(({ id, lines }) => (
-        <LinkLabel key={`label ${id}`} place={layout.value.labels.get(id)!} lines={lines} />
+        <LinkLabel key={`label ${id}`} placement={layout.value.labels.get(id)!} lines={lines} />
       ))}
     </g>
   )

@@ -8,7 +8,13 @@ import { flowClass } from '../canvas/flow.ts'
 import { type CanvasPoint, type CanvasSize, clipped, NAME_MAX, narrowed } from '../canvas/geometry.ts'
 import { Label } from '../canvas/label.tsx'
 import { useSpot } from '../canvas/spots.ts'
-import { type CableLook, KIND_TEXTS, type LabelLine, type LinkFault, type NodeLook } from './looks.ts'
+import {
+  type CableAppearance,
+  KIND_TEXTS,
+  type LabelLine,
+  type LinkFault,
+  type NodeAppearance,
+} from './appearance.ts'
 
 /** Paths in a square of 16 around the origin. */
 const ICONS = {
@@ -55,7 +61,7 @@ function Badge(props: { text: string; kind: string; y: number; hasCrown?: boolea
 }
 
 export function NodeTile(
-  props: NodeLook & { readonly node: OutlineNode; readonly layout: MapLayout },
+  props: NodeAppearance & { readonly node: OutlineNode; readonly layout: MapLayout },
 ): VNode {
   const { node, layout, state, role, leads, hasFailed, group, traffic, status, spoken } = props
   const { tile, isCompact } = layout
@@ -113,7 +119,7 @@ export function NodeTile(
 }
 
 export function CableLine(
-  props: Pick<CableLook, 'fault' | 'isCutBack' | 'spoken'> & {
+  props: Pick<CableAppearance, 'fault' | 'isCutBack' | 'spoken'> & {
     readonly cable: Cable
     readonly isCompact: boolean
   },
@@ -158,7 +164,7 @@ export function CableLine(
  * One path for each level keeps the animation cheap.
  */
 export function Traffic(props: {
-  readonly looks: readonly (CableLook & { readonly cable: Cable })[]
+  readonly looks: readonly (CableAppearance & { readonly cable: Cable })[]
   readonly isCompact: boolean
 }): VNode {
   const paths = new Map<number, string>()
@@ -182,16 +188,16 @@ export function Traffic(props: {
 }
 
 export function LinkLabel({
-  place,
+  placement,
   lines,
 }: {
-  readonly place: PlacedLabel
+  readonly placement: PlacedLabel
   readonly lines: readonly LabelLine[]
 }): VNode {
-  const { x, y, anchor } = textStart(place, lines.length)
+  const { x, y, anchor } = textStart(placement, lines.length)
   return (
     <g class="label" text-anchor={anchor}>
-      <path d={linesPath(place.pointer)} />
+      <path d={linesPath(placement.pointer)} />
       {lines.map(({ text, kind }, i) => (
         <Label key={i} class={`haloed ${kind}`} x={x} y={y + i * LINE_HEIGHT}>
           {text}

@@ -77,11 +77,11 @@ interface CardProps {
 
 export class Card extends Component<CardProps> {
   /** Each answer brings new objects for events that are drawn already. */
-  override shouldComponentUpdate({ event, ...place }: CardProps): boolean {
+  override shouldComponentUpdate({ event, ...location }: CardProps): boolean {
     const { props } = this
     return (
       (['relation', 'isLost', 'text', 'transfer'] as const).some(key => event[key] !== props.event[key]) ||
-      Object.entries(place).some(([key, value]) => value !== props[key as keyof CardProps])
+      Object.entries(location).some(([key, value]) => value !== props[key as keyof CardProps])
     )
   }
 

@@ -43,12 +43,12 @@ export function useInView(
 ): ReadonlySet<number> | null {
   const view = useRef({ lines: [] as Lines, first: 0, count: 0, ids: new Set<number>() }).current
   const scrolls = useSignal(0)
-  const look = (): Set<number> =>
+  const poll = (): Set<number> =>
     idsInLines(lines, view.first - SPARE_LINES, view.first + view.count + SPARE_LINES)
   if (isCrowded && view.lines !== lines) {
     view.first = firstLineAfter(lines, view.lines.slice(view.first), view.count)
     view.lines = lines
-    view.ids = look()
+    view.ids = poll()
   }
   scrolling.onMoved = () => {
     if (!isCrowded) return
@@ -56,7 +56,7 @@ export function useInView(
     view.first = Math.max(0, first)
     view.count = last - first
     if ([...idsInLines(lines, first - 1, last + 1)].every(id => view.ids.has(id))) return
-    view.ids = look()
+    view.ids = poll()
     scrolls.value++
   }
   void scrolls.value

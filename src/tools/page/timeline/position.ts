@@ -40,7 +40,7 @@ export const appliedFilter = computed(() => ({
 }))
 
 /** Each new object asks again. */
-const place = signal<Pick<RowsQuestion, 'around' | 'selected'> | null>(null)
+const position = signal<Pick<RowsQuestion, 'around' | 'selected'> | null>(null)
 
 /** The filter, as text, whose events have turned out to crowd the lanes. */
 const crowdedFilter = signal('')
@@ -54,9 +54,9 @@ const count = computed(() => {
 })
 
 export const rows = answerTo<RowsAnswer>('rows', () =>
-  kindsText.value === null || place.value === null
+  kindsText.value === null || position.value === null
     ? null
-    : { ...appliedFilter.value, ...place.value, count: count.value },
+    : { ...appliedFilter.value, ...position.value, count: count.value },
 )
 
 effect(() => {
@@ -68,7 +68,7 @@ effect(() => {
 /** Loads the events on both sides of one. */
 export function loadAround(around: number): void {
   const id = selected.peek()
-  place.value = id === null ? { around } : { around, selected: id }
+  position.value = id === null ? { around } : { around, selected: id }
 }
 
 export function goLive(): void {
@@ -84,14 +84,14 @@ function middleFor(id: number): number {
   const at = events.findIndex(event => event.id === id)
   const isInside =
     at >= (hasEarlier ? MARGIN_EVENTS : 0) && at < events.length - (hasLater ? MARGIN_EVENTS : 0)
-  return isInside ? (place.peek()?.around ?? events.at(-1)!.id) : id
+  return isInside ? (position.peek()?.around ?? events.at(-1)!.id) : id
 }
 
 effect(() => {
   if (selected.value !== null) return loadAround(middleFor(selected.value))
   // A packet counts as lost after some time, also if no event follows it.
   if (follows.value) void [newestId.value, labSeconds.value]
-  if (follows.value || place.peek()?.selected !== undefined) place.value = {}
+  if (follows.value || position.peek()?.selected !== undefined) position.value = {}
 })
 
 // With other kinds, the selected event may lie outside of the events around the old middle.

@@ -18,7 +18,7 @@ export interface RunOrder {
   readonly pace: number | undefined
 }
 
-export type RunNews =
+export type RunMessage =
   | { readonly type: 'entries'; readonly entries: readonly TimelineEntry[] }
   | { readonly type: 'say'; readonly text: string }
   /** Comes once the lab is up, and then regularly. */
@@ -32,7 +32,7 @@ export class LabProcess {
   readonly ended: Promise<string>
   private readonly child: ChildProcess
 
-  constructor(order: RunOrder, onNews: (news: RunNews) => void) {
+  constructor(order: RunOrder, onNotice: (update: RunMessage) => void) {
     // What a module prints goes to stderr, since stdout may be JSON.
     const child = fork(distFile('cli/main.js'), ['lab-run'], { stdio: ['pipe', 2, 2, 'ipc'], execArgv: [] })
     this.child = child
@@ -40,7 +40,7 @@ export class LabProcess {
       child.on('error', error => resolve(error.message))
       child.on('close', (code, signal) => resolve(signal ?? `exit code ${code}`))
     })
-    child.on('message', news => onNews(news as RunNews))
+    child.on('message', update => onNotice(update as RunMessage))
     child.stdin!.on('error', () => {}).write(`${JSON.stringify(order)}\n`)
   }
 

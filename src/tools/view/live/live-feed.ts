@@ -20,7 +20,7 @@ import type { CodeMistake, CodeStatus } from '../../timeline/answers.ts'
 import { type Feed, originInOneProcess } from '../feed.ts'
 import { oneProcessFeed } from '../one-process-feed.ts'
 import type { LabControls } from '../service/shown.ts'
-import { LabProcess, type RunNews } from './lab-process.ts'
+import { LabProcess, type RunMessage } from './lab-process.ts'
 import { failureMistake, mistakeText, startMistake, warningMistake } from './mistake.ts'
 import { type Save, Saves } from './saves.ts'
 
@@ -119,14 +119,15 @@ export class LiveFeed implements Feed {
       sink(entries)
       for (const entry of entries) inspect(entry)
     }
-    const onNews = (news: RunNews): void => {
-      if (news.type === 'say') this.options.out.detail(news.text)
-      else if (news.type === 'down') down.abort()
-      else if (news.type === 'mistake') this.report('stopped', news.mistake)
-      else if (news.type === 'entries') early === null ? take(news.entries) : early.push(...news.entries)
+    const onNotice = (update: RunMessage): void => {
+      if (update.type === 'say') this.options.out.detail(update.text)
+      else if (update.type === 'down') down.abort()
+      else if (update.type === 'mistake') this.report('stopped', update.mistake)
+      else if (update.type === 'entries')
+        early === null ? take(update.entries) : early.push(...update.entries)
       else {
         stuck.refresh()
-        this.pace = news.pace ?? undefined
+        this.pace = update.pace ?? undefined
         if (this.code.state === 'stuck') this.code = beforeStuck
         if (early === null) return
         this.attach(directory)
@@ -135,7 +136,7 @@ export class LiveFeed implements Feed {
         early = null
       }
     }
-    const lab = new LabProcess({ file, topology, files, state, pace }, onNews)
+    const lab = new LabProcess({ file, topology, files, state, pace }, onNotice)
     let isStopping = false
     void lab.ended.then(how => {
       clearTimeout(stuck)

@@ -32,7 +32,7 @@ const sourcesOf = (files: readonly string[]): Source[] =>
   })
 
 /** The first position in one of the sources that a message or a stack trace names. */
-function firstPlace(text: string, sources: readonly Source[]): SourceLine | undefined {
+function firstLocation(text: string, sources: readonly Source[]): SourceLine | undefined {
   for (const row of text.split('\n'))
     for (const source of sources)
       for (const name of [source.real, pathToFileURL(source.real).href]) {
@@ -43,16 +43,16 @@ function firstPlace(text: string, sources: readonly Source[]): SourceLine | unde
 }
 
 /** For a wrong definition, whose message names only the file: the line at which the definition begins. */
-function exportPlace(text: string, sources: readonly Source[]): SourceLine | undefined {
+function exportLocation(text: string, sources: readonly Source[]): SourceLine | undefined {
   const source = sources.find(({ real }) => text.includes(`${real}: `))
   const line = (source?.lines.findIndex(one => one.startsWith('export ')) ?? -1) + 1
   return source && line > 0 ? { ...source, line } : undefined
 }
 
-function describe(text: string, hint: string | undefined, place: SourceLine | undefined): CodeMistake {
-  const short = text.replace(`${place?.real}: `, '').replaceAll(`${process.cwd()}/`, '')
-  if (place === undefined) return { text: short, hint, excerpt: [] }
-  const { real, lines, line } = place
+function describe(text: string, hint: string | undefined, location: SourceLine | undefined): CodeMistake {
+  const short = text.replace(`${location?.real}: `, '').replaceAll(`${process.cwd()}/`, '')
+  if (location === undefined) return { text: short, hint, excerpt: [] }
+  const { real, lines, line } = location
   const first = Math.max(1, line - CONTEXT_LINES)
   const excerpt = lines
     .slice(first - 1, line + CONTEXT_LINES)
@@ -62,18 +62,18 @@ function describe(text: string, hint: string | undefined, place: SourceLine | un
 
 /** For a module that has failed while it ran. */
 export const failureMistake = (text: string, files: readonly string[]): CodeMistake =>
-  describe(text, undefined, firstPlace(text, sourcesOf(files)))
+  describe(text, undefined, firstLocation(text, sourcesOf(files)))
 
 /** The line of a member of a definition that nothing uses. The text quotes its name. */
-function hookPlace(text: string, files: readonly string[]) {
+function hookLocation(text: string, files: readonly string[]) {
   const name = /Putnext never \w+ "(?:\w+\.)*(\w+)"/.exec(text)?.[1]
   if (name === undefined) return undefined
   const definition = new RegExp(`(?:^|[{,])\\s*${name}\\s*[(:,]`)
-  const places = sourcesOf(files).map(one => ({
+  const sources = sourcesOf(files).map(one => ({
     ...one,
     line: one.lines.findIndex(row => definition.test(row)) + 1,
   }))
-  return places.find(({ line }) => line > 0)
+  return sources.find(({ line }) => line > 0)
 }
 
 /** For a line of a node's log. @returns null unless it warns of a user's module */
@@ -84,7 +84,7 @@ export function warningMistake(node: string, logged: string, files: readonly str
   // A running node does not record where a module last used a message.
   const hint =
     event === 'module.leak' ? 'to find the line, run "putnext module check" on its file' : undefined
-  return describe(`${node}: ${text}`, hint, firstPlace(text, sourcesOf(files)))
+  return describe(`${node}: ${text}`, hint, firstLocation(text, sourcesOf(files)))
 }
 
 /** For an error that kept a lab from starting. */
@@ -94,15 +94,15 @@ export function startMistake(error: unknown, files: readonly string[]): CodeMist
   for (let one = error; one instanceof Error && one.cause && !chain.includes(one.cause); one = one.cause)
     chain.unshift(one.cause)
   const text = error instanceof Error ? error.message : String(error)
-  let place = firstPlace([...chain.map(stackOf), text].join('\n'), sources)
+  let location = firstLocation([...chain.map(stackOf), text].join('\n'), sources)
   // The SyntaxError of an imported JavaScript file has no position.
   if (chain[0] instanceof SyntaxError)
     for (const { real } of sources)
-      if (/\.[cm]?js$/.test(real)) place ??= firstPlace(syntaxReport(real), sources)
+      if (/\.[cm]?js$/.test(real)) location ??= firstLocation(syntaxReport(real), sources)
   return describe(
     text,
     (error as { hint?: string } | null)?.hint,
-    hookPlace(text, files) ?? place ?? exportPlace(text, sources),
+    hookLocation(text, files) ?? location ?? exportLocation(text, sources),
   )
 }
 

@@ -23,12 +23,12 @@ export interface PagePort {
 /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE` */
 export async function listenOnNode(
   network: StreamNetwork,
-  place: ListenOptions,
+  listenOptions: ListenOptions,
   shown: () => Shown,
   access: PageAccess,
 ): Promise<PagePort> {
   const server = createPageServer(shown, access)
-  const listener = await network.listenStreams(place)
+  const listener = await network.listenStreams(listenOptions)
   // This starts the checks of node:http for connections that send nothing.
   server.emit('listening')
   let open = 0

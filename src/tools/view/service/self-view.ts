@@ -53,11 +53,11 @@ function watchVerdict(node: SelfViewedNode, timeline: Timeline): NodeJS.Timeout 
   const findings = new VerdictFindings({ measures: 'nothing', expect: expectedKinds() })
   const read = (): Verdict => node.verdict?.() ?? node.runtime.deviations.read()
   const before = read()
-  const look = (): void => {
-    const news = findings.news(verdictBetween(before, read()))
-    timeline.add(news.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
+  const poll = (): void => {
+    const update = findings.news(verdictBetween(before, read()))
+    timeline.add(update.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
   }
-  return setInterval(look, VERDICT_MS).unref()
+  return setInterval(poll, VERDICT_MS).unref()
 }
 
 /** Watches the node until `close`. */

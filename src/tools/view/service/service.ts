@@ -33,8 +33,8 @@ export async function startView(config: ViewConfig, context: ServiceContext): Pr
     return (view ??= viewSelf({ port, mayPlumb: plumb }))
   }
   const access: PageAccess = ticket !== undefined ? { ticket } : address === undefined ? 'local' : 'gate'
-  const place = { port, address: address ?? LOOPBACK, service: 'view' }
-  const ports = [await listenOnNode(context.network, place, shown, access)]
+  const endpoint = { port, address: address ?? LOOPBACK, service: 'view' }
+  const ports = [await listenOnNode(context.network, endpoint, shown, access)]
   const release = (): void => {
     clearTimeout(idle)
     for (const one of ports) one.close()

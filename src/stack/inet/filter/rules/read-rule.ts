@@ -75,7 +75,7 @@ class RuleReader {
 
   read(handle: number): FilterRule {
     const { tokens, statements } = this
-    const place = tokens.placeOf(tokens.token)
+    const place = tokens.locationOf(tokens.token)
     do {
       const last = statements.at(-1)
       if (last?.kind === 'verdict' || last?.kind === 'reject')

@@ -34,11 +34,11 @@ export function tallyOf(rules: RuleSet): RuleTally {
 
 /** @param others - the tallies of the same rules on other processors */
 export function shownState(rules: RuleSet, nowUs: number, others: readonly RuleTally[]): ShownState {
-  const places = new Map(countersOf(rules).map((one, at) => [one, at]))
+  const indexes = new Map(countersOf(rules).map((one, at) => [one, at]))
   return {
     counts: counter =>
       others
-        .flatMap(({ counts }) => counts[places.get(counter)!] ?? [])
+        .flatMap(({ counts }) => counts[indexes.get(counter)!] ?? [])
         .reduce(
           (sum, one) => ({ packets: sum.packets + one.packets, bytes: sum.bytes + one.bytes }),
           counter,

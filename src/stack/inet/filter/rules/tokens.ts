@@ -197,7 +197,7 @@ export class RuleTokens {
   }
 
   /** `SOURCE:LINE:COLUMN`. Counting goes on from the last call, so that a long text is read only once. */
-  placeOf({ at }: RuleToken): string {
+  locationOf({ at }: RuleToken): string {
     if (at < this.counted.at) this.counted = { at: 0, line: 1, lineAt: 0 }
     const { counted, text } = this
     for (; counted.at < at; counted.at++) {
@@ -211,12 +211,12 @@ export class RuleTokens {
   /** @throws StackError `ERR_BAD_CONFIG` that shows the place */
   fail(message: string, hint: string, token: RuleToken = this.token): never {
     const { at } = token
-    const place = this.placeOf(token)
+    const location = this.locationOf(token)
     const before = this.text.slice(this.counted.lineAt, at)
     const lead = before.slice(-EXCERPT_CHARACTERS).trimStart()
     const line = (lead + this.text.slice(at, at + EXCERPT_CHARACTERS).split('\n')[0]).replace(/\p{Cc}/gu, ' ')
     const excerpt = `  ${line.trimEnd()}\n  ${' '.repeat(lead.length)}^`
-    throw new StackError('ERR_BAD_CONFIG', `${place}: ${message}\n${excerpt}`, { hint })
+    throw new StackError('ERR_BAD_CONFIG', `${location}: ${message}\n${excerpt}`, { hint })
   }
 
   private scan(): RuleToken {

@@ -13,7 +13,7 @@ export function groupsOf(ip: Ip): GroupChoice {
   const notify = (joined: JoinedGroup | undefined): void => {
     if (joined === undefined) return
     ip.destinations.invalidate()
-    ip.interfaces[joined.link]?.keeper?.groupChanged(joined.words, sourcesOf(joined))
+    ip.interfaces[joined.link]?.announcer?.groupChanged(joined.words, sourcesOf(joined))
   }
   return {
     linkFor: (group, at) => linkFor(ip, group, at).index,

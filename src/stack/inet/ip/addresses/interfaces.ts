@@ -95,7 +95,7 @@ export class IpInterface {
   /** Whether it leads to a kernel above the stack, and so to no other host. @internal */
   leadsUp = false
   /** Null on a link without neighbours. */
-  keeper: AddressAnnouncer | null = null
+  announcer: AddressAnnouncer | null = null
   /** Prefix length for broadcasts, if this link stands for a LAN. Its addresses have no route to their subnet. */
   lanLength: number | null = null
   packetsIn = 0

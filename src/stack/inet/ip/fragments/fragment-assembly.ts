@@ -108,9 +108,9 @@ export function combineCodepoints(seen: number): number {
 }
 
 /** Links the pieces behind `head`, walking each only once. */
-export function chainPieces(head: Mblk, pieces: readonly HeldFragment[]): void {
+export function chainFragments(head: Mblk, fragments: readonly HeldFragment[]): void {
   let tail = head
-  for (const { mp } of pieces) {
+  for (const { mp } of fragments) {
     while (tail.cont !== null) tail = tail.cont
     tail.cont = mp
   }

@@ -27,14 +27,14 @@ afterEach(() => arena.assertWhole())
 
 /** The fragments of a packet, flat. */
 function cut(packet: Uint8Array, mtu: number, id = 77, places: number[] = []): Uint8Array[] {
-  const pieces: Uint8Array[] = []
+  const fragments: Uint8Array[] = []
   const family = packet[0]! >> 4 === 4 ? 4 : 6
   const count = fragment(chainOf(arena, packet, places), family, mtu, id, mp => {
-    pieces.push(flat(mp))
+    fragments.push(flat(mp))
     freemsg(mp)
   })
-  expect(count).toBe(pieces.length)
-  return pieces
+  expect(count).toBe(fragments.length)
+  return fragments
 }
 
 const offset4 = (packet: Uint8Array): number => ((packet[6]! << 8) | packet[7]!) & 0x3fff
@@ -42,8 +42,8 @@ const offset4 = (packet: Uint8Array): number => ((packet[6]! << 8) | packet[7]!)
 describe('ip/fragment', () => {
   it('RFC 791 §3.2: offsets in units of 8 bytes, more-fragments in all but the last, each with a valid header', () => {
     const data = pattern(100)
-    const pieces = cut(ipv4Packet(data, { dontFragment: false, typeOfService: 5, hopLimit: 7 }), 68)
-    expect(pieces).toEqual(
+    const fragments = cut(ipv4Packet(data, { dontFragment: false, typeOfService: 5, hopLimit: 7 }), 68)
+    expect(fragments).toEqual(
       [0, 48, 96].map((offset, i) =>
         ipv4Packet(data.slice(offset, offset + 48), {
           offset,
@@ -66,13 +66,13 @@ describe('ip/fragment', () => {
   it('RFC 791 §3.1: only options with the copy bit go into later fragments, padded to whole words', () => {
     // Router alert (copied), record route (not copied), no-operation, security (copied, 3 bytes), end of options.
     const options = [0x94, 4, 0, 0, 7, 7, 4, 1, 2, 3, 4, 1, 0x82, 3, 9, 0]
-    const pieces = cut(ipv4Packet(pattern(200), { options }), 100)
-    expect([...pieces[0]!.slice(20, 36)]).toEqual(options)
-    for (const piece of pieces.slice(1)) {
-      expect(piece[0]).toBe(0x47)
-      expect([...piece.slice(20, 28)]).toEqual([0x94, 4, 0, 0, 0x82, 3, 9, 0])
+    const fragments = cut(ipv4Packet(pattern(200), { options }), 100)
+    expect([...fragments[0]!.slice(20, 36)]).toEqual(options)
+    for (const fragment of fragments.slice(1)) {
+      expect(fragment[0]).toBe(0x47)
+      expect([...fragment.slice(20, 28)]).toEqual([0x94, 4, 0, 0, 0x82, 3, 9, 0])
     }
-    expect(pieces.map(offset4)).toEqual([0x2000, 0x2000 | 8, 8 + 9])
+    expect(fragments.map(offset4)).toEqual([0x2000, 0x2000 | 8, 8 + 9])
   })
 
   it('an option of length 0, 1 or beyond the header ends the copying', () => {
@@ -82,8 +82,8 @@ describe('ip/fragment', () => {
       [0x94, 40, 0, 0],
       [1, 1, 1, 0x94],
     ]) {
-      const pieces = cut(ipv4Packet(pattern(100), { options }), 68)
-      expect(pieces.slice(1).map(piece => piece[0])).toEqual(pieces.slice(1).map(() => 0x45))
+      const fragments = cut(ipv4Packet(pattern(100), { options }), 68)
+      expect(fragments.slice(1).map(fragment => fragment[0])).toEqual(fragments.slice(1).map(() => 0x45))
     }
   })
 
@@ -97,12 +97,16 @@ describe('ip/fragment', () => {
 
   it('RFC 8200 §4.5: hop-by-hop options and all up to the routing header stand before the fragment header', () => {
     const fragmentAt = (headers: ExtensionHeader[]): number[] =>
-      cut(ipv6Packet(pattern(2_000), { headers }), 1_280).map(piece => {
+      cut(ipv6Packet(pattern(2_000), { headers }), 1_280).map(fragment => {
         let at = 40
-        for (let next = piece[6]!; next !== 44; at += 8 * (piece[at + 1]! + 1), next = piece[at - 8]!) {
+        for (
+          let next = fragment[6]!;
+          next !== 44;
+          at += 8 * (fragment[at + 1]! + 1), next = fragment[at - 8]!
+        ) {
           if (at > 200) throw new Error('no fragment header')
         }
-        expect(piece.length).toBeLessThanOrEqual(1_280)
+        expect(fragment.length).toBeLessThanOrEqual(1_280)
         return at
       })
     expect(fragmentAt([])).toEqual([40, 40])
@@ -167,33 +171,33 @@ describe('ip/fragment and ip/reassembly', () => {
           : ipv6Packet(data, { headers: s.headers })
       const headerBytes = packet.length - s.size
       const places = s.places.map(share => headerBytes + Math.floor(share * s.size)).sort((a, b) => a - b)
-      const pieces = cut(packet, s.mtu, 9, places)
-      for (const piece of pieces) expect(piece.length).toBeLessThanOrEqual(s.mtu)
-      const shuffled = shuffle(pieces, s.order)
+      const fragments = cut(packet, s.mtu, 9, places)
+      for (const fragment of fragments) expect(fragment.length).toBeLessThanOrEqual(s.mtu)
+      const shuffled = shuffle(fragments, s.order)
       // A duplicate that comes after the last missing piece would begin a new datagram, so it goes before.
       for (const at of s.duplicates)
         if (shuffled.length > 1) shuffled.splice(-1, 0, shuffled[at % (shuffled.length - 1)]!)
-      expect(putTogether(shuffled, s.family, s.pieceCuts)).toEqual(pieces.length === 1 ? [] : [packet])
+      expect(putTogether(shuffled, s.family, s.pieceCuts)).toEqual(fragments.length === 1 ? [] : [packet])
       arena.assertWhole()
     })
     await fc.assert(property, { numRuns: 300 })
   })
 })
 
-function shuffle(pieces: readonly Uint8Array[], order: readonly number[]): Uint8Array[] {
-  const left = [...pieces]
-  return pieces.map((_, i) => left.splice(order[i % order.length]! % left.length, 1)[0]!)
+function shuffle(fragments: readonly Uint8Array[], order: readonly number[]): Uint8Array[] {
+  const left = [...fragments]
+  return fragments.map((_, i) => left.splice(order[i % order.length]! % left.length, 1)[0]!)
 }
 
 /** What comes out of reassembly, whose fragments arrive as chains split behind their headers. */
-function putTogether(pieces: readonly Uint8Array[], family: 4 | 6, cuts: readonly number[]): Uint8Array[] {
-  if (pieces.length === 1) return []
+function putTogether(fragments: readonly Uint8Array[], family: 4 | 6, cuts: readonly number[]): Uint8Array[] {
+  if (fragments.length === 1) return []
   const limits = { bytesHigh: 2 ** 21, bytesLow: 2 ** 20, sourceBytes: 2 ** 21, fragments: 1_000 }
   const reassembly = new Reassembly({ limits, onExpire: freemsg })
   const whole: Uint8Array[] = []
-  for (const piece of pieces) {
-    const places = cuts.map(place => Math.min(piece.length, 80 + place)).sort((a, b) => a - b)
-    const mp = reassembly.input(chainOf(arena, piece, places), family, T0)
+  for (const fragment of fragments) {
+    const places = cuts.map(position => Math.min(fragment.length, 80 + position)).sort((a, b) => a - b)
+    const mp = reassembly.input(chainOf(arena, fragment, places), family, T0)
     if (mp === null) continue
     whole.push(flat(mp))
     freemsg(mp)

@@ -59,7 +59,7 @@ class Plan {
   moreBehind = false
   /** Cursor for the next view of the payload: a block and an offset in it. */
   block: BorrowedMblk | null = null
-  place = 0
+  position = 0
 }
 
 const plan = new Plan()
@@ -186,7 +186,7 @@ function emitAll(first: Mblk, emit: (mp: Mblk) => void): number {
 /** Moves the plan's cursor to the first payload byte. */
 function rewind(mp: BorrowedMblk): void {
   plan.block = mp
-  plan.place = plan.headerBytes + plan.oldFragmentBytes
+  plan.position = plan.headerBytes + plan.oldFragmentBytes
 }
 
 /** Appends views of the next `length` bytes of payload. @returns false if no view can be allocated */
@@ -194,18 +194,18 @@ function appendViews(header: Mblk, length: number): boolean {
   let tail = header
   while (length > 0) {
     const bp = plan.block!
-    const have = bp.wptr - bp.rptr - plan.place
+    const have = bp.wptr - bp.rptr - plan.position
     if (have <= 0) {
       plan.block = bp.cont
-      plan.place -= bp.wptr - bp.rptr
+      plan.position -= bp.wptr - bp.rptr
       continue
     }
     const view = dupb(bp)
     if (view === null) return false
     const part = Math.min(length, have)
-    view.rptr += plan.place
+    view.rptr += plan.position
     view.wptr = view.rptr + part
-    plan.place += part
+    plan.position += part
     length -= part
     tail.cont = view
     tail = view

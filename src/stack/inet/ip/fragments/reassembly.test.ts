@@ -200,8 +200,8 @@ describe('ip/reassembly', () => {
   it('RFC 7112: a first fragment with the whole chain is kept, however it is split into blocks', () => {
     const data = Uint8Array.from([60, 0, 1, 4, 0, 0, 0, 0, 17, 0, 1, 4, 0, 0, 0, 0, ...new Array(8).fill(1)])
     const packet = ipv6Packet(data, { nextHeader: 60, headers: [fragmentHeader(0, true)] })
-    for (let place = 48; place <= packet.length; place++) {
-      expect(reassembly.input(chainOf(arena, packet, [place, place]), 6, T0)).toBeNull()
+    for (let position = 48; position <= packet.length; position++) {
+      expect(reassembly.input(chainOf(arena, packet, [position, position]), 6, T0)).toBeNull()
       expect(reassembly.datagrams).toBe(1)
       reassembly.clear()
     }

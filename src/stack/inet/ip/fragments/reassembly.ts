@@ -31,7 +31,7 @@ import { messageBytes } from '../../../streams/mblk/message.ts'
 import { unshare } from '../../../streams/mblk/pullup.ts'
 import {
   COMPACT_BYTES,
-  chainPieces,
+  chainFragments,
   combineCodepoints,
   copyIntoFrames,
   ECN_CONFLICT,
@@ -298,7 +298,7 @@ export class Reassembly {
     this.pinned += bytes
   }
 
-  private freePieces(datagram: Datagram): void {
+  private freeFragments(datagram: Datagram): void {
     for (const { mp } of datagram.pieces.splice(0)) freemsg(mp)
     this.charge(datagram, -datagram.bytes)
   }
@@ -306,7 +306,7 @@ export class Reassembly {
   /** Frees the pieces that a datagram still has, and removes it. */
   private forget(datagram: Datagram): void {
     const { sender } = datagram
-    this.freePieces(datagram)
+    this.freeFragments(datagram)
     this.waiting.delete(datagram.key)
     sender.datagrams.delete(datagram)
     if (sender.datagrams.size === 0) this.senders.delete(sender.key)
@@ -336,7 +336,7 @@ export class Reassembly {
   private discard(datagram: Datagram): void {
     this.counters['datagrams-discarded']++
     this.counters['fragments-discarded'] += datagram.pieces.length
-    this.freePieces(datagram)
+    this.freeFragments(datagram)
   }
 
   /** Why a fragment does not fit those that arrived before; null if it does. */
@@ -368,13 +368,13 @@ export class Reassembly {
     known: Datagram | undefined,
     now: Instant,
   ): Datagram | null {
-    const piece = this.compact(mp, fields)
-    if (piece === null) return null
+    const fragment = this.compact(mp, fields)
+    if (fragment === null) return null
     // Clear any checksum offload state. The transport verifies the checksum of the reassembled datagram.
-    piece.offload = 0
-    piece.csumStart = 0
-    piece.csumOffset = 0
-    const data = fields.start === 0 ? piece : stripIpHeader(piece, fields.headerBytes)
+    fragment.offload = 0
+    fragment.csumStart = 0
+    fragment.csumOffset = 0
+    const data = fields.start === 0 ? fragment : stripIpHeader(fragment, fields.headerBytes)
     // Clear the fragment's holder, so that it is not freed if the module that last held it fails.
     data.at = null
     const pinned = pinnedBytes(data)
@@ -457,7 +457,7 @@ export class Reassembly {
     }
     this.counters['fragments-reassembled'] += 1 + pieces.length
     this.counters['datagrams-reassembled']++
-    chainPieces(head, pieces.splice(0))
+    chainFragments(head, pieces.splice(0))
     this.forget(datagram)
     return (family === 4 ? repairHeader4 : repairHeader6)(head, first, end, codepoint)
   }
@@ -484,11 +484,11 @@ export class Reassembly {
  * Number of pieces that begin before `offset`. Uses binary search, because the sender controls the order
  * (CVE-2018-5391).
  */
-function positionOf(pieces: readonly HeldFragment[], offset: number): number {
+function positionOf(fragments: readonly HeldFragment[], offset: number): number {
   let low = 0
-  for (let high = pieces.length; low < high;) {
+  for (let high = fragments.length; low < high;) {
     const middle = (low + high) >> 1
-    if (pieces[middle]!.fields.start < offset) low = middle + 1
+    if (fragments[middle]!.fields.start < offset) low = middle + 1
     else high = middle
   }
   return low

@@ -61,6 +61,6 @@ function loopBack(
  * The interface on which a packet counts as received. For a copy looped back by {@link transmitToMany}, that is the
  * outgoing link.
  */
-export function cameBy(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
+export function arrivedOn(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
   return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : lanOr(ip, from)
 }

@@ -17,16 +17,16 @@ describe('ip/destinations', () => {
     addRoute(fixture.ip, { prefix: 'default', interface: 'tun1', metric: 1 })
     const { destinations } = fixture.ip
     const { table } = destinations
-    const look = (w0: number, w1: number, w2: number, w3: number, scope: number): unknown => {
+    const poll = (w0: number, w1: number, w2: number, w3: number, scope: number): unknown => {
       const at = destinations.find(w0, w1, w2, w3, scope)
       return [table[at + DEST_KIND], table[at + DEST_INTERFACE], table[at + DEST_MTU]]
     }
     for (let i = 0; i < 20_000; i++) {
       const v4 = 0x14000000 + i * 7
-      expect(look(0, 0, MAPPED_WORD, v4, 2)).toEqual([KIND_UNICAST, 2, 1_500])
-      expect(look(0, 0, MAPPED_WORD, v4, 3)).toEqual([KIND_UNICAST, 3, 1_400])
-      expect(look(0x20010db8, i, 0, 1, 3)).toEqual([KIND_UNICAST, 3, 1_400])
-      expect(look(0x20010db8, i, 0, 1, 0)).toEqual([KIND_UNICAST, 2, 1_500])
+      expect(poll(0, 0, MAPPED_WORD, v4, 2)).toEqual([KIND_UNICAST, 2, 1_500])
+      expect(poll(0, 0, MAPPED_WORD, v4, 3)).toEqual([KIND_UNICAST, 3, 1_400])
+      expect(poll(0x20010db8, i, 0, 1, 3)).toEqual([KIND_UNICAST, 3, 1_400])
+      expect(poll(0x20010db8, i, 0, 1, 0)).toEqual([KIND_UNICAST, 2, 1_500])
     }
   })
 

@@ -154,10 +154,10 @@ export class RouteTable {
   setCut(link: string, isCut: boolean): boolean {
     if (this.cutLinks.has(link) === isCut) return false
     this.cutLinks[isCut ? 'add' : 'delete'](link)
-    const areRivals = (one: PlacedRoute, other: PlacedRoute): boolean =>
+    const areConflicting = (one: PlacedRoute, other: PlacedRoute): boolean =>
       (isChosen(one) || isChosen(other)) && (other.type === 'blackhole' || canReplace(other, one))
     return [...this.byPrefix.values()].some(routes =>
-      routes.some(one => one.interface.name === link && routes.some(other => areRivals(one, other))),
+      routes.some(one => one.interface.name === link && routes.some(other => areConflicting(one, other))),
     )
   }
 

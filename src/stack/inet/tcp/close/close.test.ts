@@ -261,9 +261,9 @@ describe('inet/tcp: closing', () => {
       if (cause === 'reset') peer.send('R')
       else abort(t.tcp, tcb)
       expect([released, tcb.flight, t.tcp.orphans, t.counters.closed]).toEqual([1, null, 0, 1])
-      const told = does === 'closes' ? [] : [cause === 'reset' ? 'closed reset' : 'closed aborted']
+      const reported = does === 'closes' ? [] : [cause === 'reset' ? 'closed reset' : 'closed aborted']
       // A program that let go hears nothing; the module has no user to tell then.
-      expect(t.events.filter(event => event.startsWith('closed') && tcb.user !== null)).toEqual(told)
+      expect(t.events.filter(event => event.startsWith('closed') && tcb.user !== null)).toEqual(reported)
       t.finish()
     },
   )

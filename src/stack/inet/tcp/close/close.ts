@@ -84,7 +84,7 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
  */
 export function resetLast(tcp: Tcp, tcb: Tcb): void {
   tcb.flags |= F_RESET_LAST
-  if (tcp.isAsLinux || hasSaidAll(tcb)) return resetNow(tcp, tcb)
+  if (tcp.isAsLinux || hasSentAll(tcb)) return resetNow(tcp, tcb)
   releaseIntake(tcp, tcb, false)
   // Further data is discarded, so the window stops growing.
   tcb.rcvBuf = 0
@@ -92,7 +92,7 @@ export function resetLast(tcp: Tcp, tcb: Tcb): void {
 }
 
 /** Whether all data that the program wrote is acknowledged, including the FIN if one was queued. */
-export function hasSaidAll({ flags, flight, sndUna, sndNxt }: Tcb): boolean {
+export function hasSentAll({ flags, flight, sndUna, sndNxt }: Tcb): boolean {
   if ((flags & (F_FIN_QUEUED | F_FIN_SENT)) === F_FIN_QUEUED || sndUna !== sndNxt) return false
   return flight === null || flight.queue.bytes === 0
 }

@@ -12,7 +12,7 @@ import type { Tcp } from '../tcp.ts'
 import { finish } from './close.ts'
 
 /** Buckets scanned when searching for an orphan. They hold one connection each on average. */
-const LOOKS = 64
+const SCAN_MAX = 64
 
 /** Whether one more connection may begin. If the table is full, that requires an orphan that can be evicted. */
 export function mayHoldOneMore(tcp: Tcp): boolean {
@@ -29,7 +29,7 @@ export function makeRoomForOne(tcp: Tcp): boolean {
   if (tcp.orphans === 0) return false
   const start = tcp.random.int32()
   let victim: Tcb | null = null
-  for (let i = 0; i < LOOKS && victim?.state !== FIN_WAIT_2; i++) {
+  for (let i = 0; i < SCAN_MAX && victim?.state !== FIN_WAIT_2; i++) {
     for (let tcb = tcp.connections.chainAt(start + i); tcb !== null; tcb = tcb.hashNext) {
       if ((tcb.flags & F_ORPHAN) === 0) continue
       if (victim === null || tcb.state === FIN_WAIT_2 || tcb.backoff > victim.backoff) victim = tcb

@@ -2,7 +2,7 @@
 
 import { isPromise } from '../../../base/is-promise.ts'
 import { withoutOptions } from '../../../base/named-options.ts'
-import { placeIn, resultError, thrownMessage, withPlace } from '../../../base/user-code.ts'
+import { locationIn, resultError, thrownMessage, withLocation } from '../../../base/user-code.ts'
 import { HookRunner } from '../../../checks/runner.ts'
 import type {
   AckSample,
@@ -111,7 +111,7 @@ class Controller implements FlightController {
 
   private fail(hook: CongestionHook, error: unknown): void {
     const reason = `failed in ${hook}: ${thrownMessage(error).slice(0, FAULT_TEXT_MAX)}`
-    fallBack(this.tcp, this.tcb, reason, placeIn(this.control, error))
+    fallBack(this.tcp, this.tcb, reason, locationIn(this.control, error))
   }
 
   protected sample(): AckSample {
@@ -213,7 +213,7 @@ class UserController extends Controller {
   ): boolean {
     const { flow } = this
     if (flow.cwnd !== this.cwnd || flow.ssthresh !== this.ssthresh || flow.wMax !== this.wMax) {
-      fallBack(this.tcp, this.tcb, LATE_WRITE, placeIn(this.control, null))
+      fallBack(this.tcp, this.tcb, LATE_WRITE, locationIn(this.control, null))
       return false
     }
     const hasWorked = super.call(hook, argument, cause)
@@ -261,7 +261,7 @@ export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: bool
     options = optionsOf(control, tcb.settings.congestion)
   } catch (error) {
     // The setting was checked against an earlier version of the control.
-    return fallBack(tcp, tcb, `was reloaded, and ${thrownMessage(error)}`, placeIn(control, null))
+    return fallBack(tcp, tcb, `was reloaded, and ${thrownMessage(error)}`, locationIn(control, null))
   }
   const controller = new (isCongestionControl(control) ? UserController : Controller)(
     tcp,
@@ -302,18 +302,22 @@ export function changeControl(tcp: Tcp, tcb: Tcb): void {
   attachControl(tcp, tcb, flight, false)
 }
 
-function fallBack(tcp: Tcp, tcb: Tcb, reason: string, place: string | null): void {
+function fallBack(tcp: Tcp, tcb: Tcb, reason: string, location: string | null): void {
   const { congestion } = tcb.settings
   tcp.counters['congestion-faults']++
   tcb.settings = { ...tcb.settings, congestion: 'cubic' }
   changeControl(tcp, tcb)
-  tcp.host.controlFailed?.(withoutOptions(congestion), `${reason}; the connection went on with cubic`, place)
+  tcp.host.controlFailed?.(
+    withoutOptions(congestion),
+    `${reason}; the connection went on with cubic`,
+    location,
+  )
   if (tcp.clockUs < tcp.faultEventUs) return
   tcp.faultEventUs = tcp.clockUs + FAULT_EVENT_US
   const name = `${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
   tcp.host.event(
     'warn',
     'tcp.congestion-fault',
-    withPlace(`${name} goes on with cubic, since ${congestion} ${reason}`, place),
+    withLocation(`${name} goes on with cubic, since ${congestion} ${reason}`, location),
   )
 }

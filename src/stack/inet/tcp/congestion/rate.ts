@@ -53,7 +53,7 @@ export class RateSampler {
   /** @param inFlight - with this record @param isFirst - nothing else is unacknowledged */
   sent(now: Now, slot: number, inFlight: number, isFirst: boolean): void {
     if (isFirst) this.firstSentUs = this.deliveredUs = now.clockUs
-    const at = this.placeOf(slot)
+    const at = this.indexOf(slot)
     const { stamps } = this
     stamps[at + SENT_US] = now.clockUs
     stamps[at + FIRST_SENT_US] = this.firstSentUs
@@ -65,7 +65,7 @@ export class RateSampler {
   }
 
   split(first: number, second: number): void {
-    const to = this.placeOf(second)
+    const to = this.indexOf(second)
     this.stamps.copyWithin(to, first * STRIDE, (first + 1) * STRIDE)
   }
 
@@ -130,7 +130,7 @@ export class RateSampler {
     sample.isAppLimited = stamps[at + APP_LIMITED] !== 0
   }
 
-  private placeOf(slot: number): number {
+  private indexOf(slot: number): number {
     const at = slot * STRIDE
     if (at < this.stamps.length) return at
     const stamps = new Float64Array(2 * at + STRIDE)

@@ -13,7 +13,7 @@ import type { Listener } from './listener.ts'
 import { checkCookie, cookieOptions, cookieTimestamp, makeCookie } from './syn-cookie.ts'
 
 /** Time in ms after the last cookie was sent during which cookies are accepted. */
-const COOKIE_LIFE_MS = 2 << 16
+const COOKIE_LIFETIME_MS = 2 << 16
 
 /** Answers a SYN with a cookie. Without timestamps, it can carry no option but the MSS. */
 export function sendCookie(tcp: Tcp, listener: Listener, seg: Segment): void {
@@ -86,7 +86,7 @@ export function cookieMss(
   ack: number,
 ): number {
   if (!tcp.cookiesSent || tcp.settings.synCookies === 0) return -1
-  if (tcp.clockMs - tcp.cookieAt > COOKIE_LIFE_MS) {
+  if (tcp.clockMs - tcp.cookieAt > COOKIE_LIFETIME_MS) {
     tcp.cookiesSent = false
     return -1
   }

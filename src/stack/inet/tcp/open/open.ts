@@ -15,7 +15,7 @@ import { type ConnectionSettings, TCP_SETTINGS } from '../../../transport/settin
 import { SYN_SENT } from '../../../transport/states.ts'
 import { makeRoomForOne } from '../close/orphans.ts'
 import { wantsEcn } from '../congestion/ecn-need.ts'
-import { withinPatience } from '../recover/user-timeout.ts'
+import { withinUserTimeout } from '../recover/user-timeout.ts'
 import { emitSyn } from '../send/emit.ts'
 import { ownOptions } from '../syn-options.ts'
 import { setTimer } from '../tables/deadlines.ts'
@@ -80,7 +80,7 @@ export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   tcb.state = SYN_SENT
   tcp.counters['active-opens']++
   tcb.troubleAt = tcp.clockMs
-  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, tcb.rtoMs)) | 0)
+  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, tcb.rtoMs)) | 0)
   emitSyn(tcp, tcb)
   return tcb
 }

@@ -22,10 +22,10 @@ describe('tcp/syn-cookie', () => {
   it('carries the MSS, never more than the peer announced', async () => {
     await fc.assert(
       fc.property(tuple, word, word, fc.integer({ min: 48, max: 65_535 }), (t, irs, now, mss) => {
-        const said = check(now, t, irs, make(now, t, irs, mss))
-        expect(COOKIE_MSS).toContain(said)
-        expect(said).toBeLessThanOrEqual(mss)
-        const larger = COOKIE_MSS.find(each => each > said)
+        const decoded = check(now, t, irs, make(now, t, irs, mss))
+        expect(COOKIE_MSS).toContain(decoded)
+        expect(decoded).toBeLessThanOrEqual(mss)
+        const larger = COOKIE_MSS.find(each => each > decoded)
         if (larger !== undefined) expect(larger).toBeGreaterThan(mss)
       }),
     )
@@ -36,10 +36,10 @@ describe('tcp/syn-cookie', () => {
     await fc.assert(
       fc.property(fc.oneof(word, fc.constantFrom(0x7fffffff, -1, -65_000)), age, (now, ms) => {
         const cookie = make(now, TUPLE, 5, 1_460)
-        const said = check((now + ms) | 0, TUPLE, 5, cookie)
-        if (ms <= TICK_MS) expect(said).toBe(1_460)
+        const decoded = check((now + ms) | 0, TUPLE, 5, cookie)
+        if (ms <= TICK_MS) expect(decoded).toBe(1_460)
         // Of four values of the clock's bits two are good, and then 27 bits have to be right by chance.
-        if (ms >= 2 * TICK_MS) expect(said).toBe(0)
+        if (ms >= 2 * TICK_MS) expect(decoded).toBe(0)
       }),
       { numRuns: 1_000 },
     )

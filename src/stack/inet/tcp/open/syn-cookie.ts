@@ -67,13 +67,13 @@ export function checkCookie(
   irs: number,
   cookie: number,
 ): number {
-  const said = cookie ^ keys.hash3(FOR_MASK, r0, r1, r2, r3, l0, l1, l2, l3, ports, irs, 0)
-  const age = ((nowMs >> TICK_SHIFT) - (said >>> 30)) & 3
+  const decoded = cookie ^ keys.hash3(FOR_MASK, r0, r1, r2, r3, l0, l1, l2, l3, ports, irs, 0)
+  const age = ((nowMs >> TICK_SHIFT) - (decoded >>> 30)) & 3
   if (age > AGE_MAX) return 0
-  const which = (said >>> 27) & 7
+  const which = (decoded >>> 27) & 7
   const tick = ((nowMs - (age << TICK_SHIFT)) | 0) >> TICK_SHIFT
   const proof = keys.hash3(FOR_PROOF, r0, r1, r2, r3, l0, l1, l2, l3, ports, irs, (tick << MSS_BITS) | which)
-  return ((proof ^ said) & PROOF_MASK) === 0 ? COOKIE_MSS[which]! : 0
+  return ((proof ^ decoded) & PROOF_MASK) === 0 ? COOKIE_MSS[which]! : 0
 }
 
 /** Number of low bits in a SYN-ACK's timestamp that encode the options. */

@@ -18,7 +18,7 @@ import {
 } from '../../../transport/unitdata.ts'
 import { finish } from '../close/close.ts'
 import { HO_ISS } from '../open/half-open.ts'
-import { softErrorCame } from '../recover/trouble.ts'
+import { onSoftError } from '../recover/trouble.ts'
 import { pathMtuChanged } from '../send/path-mtu.ts'
 import { F_SYN_RETRANSMITTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -72,7 +72,7 @@ function peerError(tcp: Tcp, tcb: Tcb, code: number, mtu: number, quoted: number
     return finish(tcp, tcb, code === ERROR_PORT_UNREACHABLE ? 'refused' : 'unreachable')
   }
   // Treat it as a soft error (MUST-56, SHLD-25).
-  softErrorCame(tcp, tcb, code)
+  onSoftError(tcp, tcb, code)
 }
 
 /** A local error, not one from the network: no route, no source address, too long for the link. */
@@ -83,7 +83,7 @@ function ownError(tcp: Tcp, tcb: Tcb, code: number, mtu: number): void {
     tcb.softError = code
     return finish(tcp, tcb, 'unreachable')
   }
-  softErrorCame(tcp, tcb, code)
+  onSoftError(tcp, tcb, code)
 }
 
 function halfOpenError(tcp: Tcp, index: number, code: number, quoted: number): void {

@@ -24,7 +24,7 @@ import {
   LAST_ACK,
   SYN_RECEIVED,
 } from '../../../transport/states.ts'
-import { enterTimeWait, finish, finWait2, hasSaidAll, resetNow } from '../close/close.ts'
+import { enterTimeWait, finish, finWait2, hasSentAll, resetNow } from '../close/close.ts'
 import { establish } from '../open/establish.ts'
 import { ackIn } from '../recover/acknowledge.ts'
 import type { Segment } from '../segment.ts'
@@ -221,7 +221,7 @@ function completeOpening(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
 /** Step 5 while our FIN is in flight or a reset is pending. @returns whether the connection still exists */
 function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
   if ((tcb.flags & F_RESET_LAST) !== 0) {
-    if (!hasSaidAll(tcb)) return true
+    if (!hasSentAll(tcb)) return true
     resetNow(tcp, tcb)
     return false
   }

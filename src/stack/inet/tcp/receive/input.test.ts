@@ -120,7 +120,7 @@ describe('inet/tcp/input: the segment itself', () => {
       return result
     }
     const flat = run([])
-    for (let place = 0; place <= bytes.length; place++) expect(run([place])).toEqual(flat)
+    for (let index = 0; index <= bytes.length; index++) expect(run([index])).toEqual(flat)
     await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: bytes.length }), { maxLength: 6 }), places => {
         expect(run(places.sort((a, b) => a - b))).toEqual(flat)

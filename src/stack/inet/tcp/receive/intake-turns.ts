@@ -14,26 +14,26 @@ const IDLE_MS = 1_000
 /** Scan interval in ms while memory is short, so that no peer has to wait for its persist timer. */
 const RELIEF_MS = 50
 /** Records scanned per pass. Passes repeat often enough to cover all records within {@link IDLE_MS}. */
-const LOOKS = 256
+const SCAN_MAX = 256
 
 /** The connection's record, taken from the pool if it has none. */
 export function takeIntake(tcp: Tcp, tcb: Tcb): Intake {
   if (tcb.intake !== null) return tcb.intake
   // Reclaim idle records at least as fast as new ones are taken.
-  lookAtSome(tcp, 2, null)
+  scanSome(tcp, 2, null)
   tcb.intake = tcp.intakes.take(tcb)
   if (tcp.intakes.inUse === 1) {
-    setNextLook(tcp)
+    setNextScan(tcp)
     tcp.host.timerMoved()
   }
   return tcb.intake
 }
 
 /** @param opened - announces a connection's window, if it grew */
-function lookAtSome(tcp: Tcp, count: number, opened: ((tcp: Tcp, tcb: Tcb) => void) | null): void {
+function scanSome(tcp: Tcp, count: number, opened: ((tcp: Tcp, tcb: Tcb) => void) | null): void {
   const { intakes } = tcp
   const inUse = memoryInUse(tcp)
-  for (let looks = Math.min(count, intakes.inUse); looks > 0; looks--) {
+  for (let scans = Math.min(count, intakes.inUse); scans > 0; scans--) {
     const intake = intakes.next()!
     const tcb = intake.tcb!
     settleAbove(tcp, tcb)
@@ -66,21 +66,21 @@ function isIdle(tcp: Tcp, tcb: Tcb, intake: Intake): boolean {
 }
 
 /** When to call {@link expireIntakes} next; null while no record is in use. */
-export function nextLook({ intakes }: Tcp): number | null {
+export function nextScan({ intakes }: Tcp): number | null {
   return intakes.inUse === 0 ? null : intakes.lookAt
 }
 
-/** Reclaims the records of idle connections, even without new traffic. @param opened - as in {@link lookAtSome} */
+/** Reclaims the records of idle connections, even without new traffic. @param opened - as in {@link scanSome} */
 export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): void {
   const { intakes } = tcp
   if (intakes.inUse === 0 || ((tcp.nowMs - intakes.lookAt) | 0) < 0) return
-  lookAtSome(tcp, LOOKS, opened)
-  setNextLook(tcp)
+  scanSome(tcp, SCAN_MAX, opened)
+  setNextScan(tcp)
 }
 
 /** Schedules the next pass so that every record is scanned once per {@link IDLE_MS}. */
-function setNextLook(tcp: Tcp): void {
+function setNextScan(tcp: Tcp): void {
   const { intakes, nowMs } = tcp
-  const wait = Math.max(1, Math.floor(IDLE_MS / Math.max(1, Math.ceil(intakes.inUse / LOOKS))))
+  const wait = Math.max(1, Math.floor(IDLE_MS / Math.max(1, Math.ceil(intakes.inUse / SCAN_MAX))))
   intakes.lookAt = (nowMs + (memoryInUse(tcp) < SHORT ? wait : Math.min(wait, RELIEF_MS))) | 0
 }

@@ -147,10 +147,10 @@ export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
   if (reassembly === null) return count
   if (count === 1) {
     // RFC 2883 §4.2: if the duplicate lies within an out-of-order range, report that range as the second block.
-    const place = reassembly.rangeAround(intake.duplicateLeft)
-    if (place >= 0) {
-      out[2] = reassembly.startAt(place)
-      out[3] = reassembly.endAt(place)
+    const index = reassembly.rangeAround(intake.duplicateLeft)
+    if (index >= 0) {
+      out[2] = reassembly.startAt(index)
+      out[3] = reassembly.endAt(index)
       count = 2
     }
   }

@@ -41,13 +41,13 @@ export class TcpReassembly {
     for (let i = RANGES_MIN - 1; i >= 0; i--) this.free[this.freeCount++] = i
   }
 
-  /** Left edge of the range at position `place`, where 0 is the lowest range. */
-  startAt(place: number): number {
-    return this.starts[this.order[place]!]!
+  /** Left edge of the range at position `index`, where 0 is the lowest range. */
+  startAt(index: number): number {
+    return this.starts[this.order[index]!]!
   }
 
-  endAt(place: number): number {
-    return this.ends[this.order[place]!]!
+  endAt(index: number): number {
+    return this.ends[this.order[index]!]!
   }
 
   /** One past the highest byte held; only if there is a range. */
@@ -66,12 +66,12 @@ export class TcpReassembly {
     this.duplicateLeft = seq
     this.duplicateRight = seq
     const before = this.held
-    const place = this.placeOf(seq)
-    if (place < this.count && ((this.startAt(place) - seq) | 0) <= 0) {
-      const known = (this.endAt(place) - seq) | 0
+    const index = this.indexOf(seq)
+    if (index < this.count && ((this.startAt(index) - seq) | 0) <= 0) {
+      const known = (this.endAt(index) - seq) | 0
       if (known >= length) {
         this.duplicateRight = (seq + length) | 0
-        this.touch(this.order[place]!)
+        this.touch(this.order[index]!)
         freemsg(mp)
         return 0
       }
@@ -81,15 +81,15 @@ export class TcpReassembly {
         seq = (seq + known) | 0
         length -= known
       }
-      this.append(place, dropEmptyHead(mp), seq, length)
+      this.append(index, dropEmptyHead(mp), seq, length)
       return this.held - before
     }
-    const kept = this.makeRoom(place, seq, length)
+    const kept = this.makeRoom(index, seq, length)
     if (kept < length) adjmsg(mp, kept - length)
     length = kept
     const end = (seq + length) | 0
-    if (place < this.count && this.startAt(place) === end) {
-      const slot = this.order[place]!
+    if (index < this.count && this.startAt(index) === end) {
+      const slot = this.order[index]!
       const first = this.firsts[slot]!
       mp.next = first
       mp.prev = null
@@ -97,27 +97,27 @@ export class TcpReassembly {
       this.firsts[slot] = mp
       this.starts[slot] = seq
       this.touch(slot)
-    } else this.addRange(place, mp, seq, end)
+    } else this.addRange(index, mp, seq, end)
     this.counted(mp)
     return this.held - before
   }
 
   /**
    * Discards stored data between `seq` and `seq + length`.
-   * @param place - position of the first range that ends after `seq`; it must also start after `seq`
+   * @param index - position of the first range that ends after `seq`; it must also start after `seq`
    * @returns how much of `length` to keep, which is less if a stored range overlaps its end
    */
-  makeRoom(place: number, seq: number, length: number): number {
-    while (place < this.count) {
-      const ahead = (this.startAt(place) - seq) | 0
+  makeRoom(index: number, seq: number, length: number): number {
+    while (index < this.count) {
+      const ahead = (this.startAt(index) - seq) | 0
       if (ahead >= length) return length
-      const known = (this.endAt(place) - seq) | 0
+      const known = (this.endAt(index) - seq) | 0
       if (this.duplicateLeft === this.duplicateRight) {
         this.duplicateLeft = (seq + ahead) | 0
         this.duplicateRight = (seq + Math.min(known, length)) | 0
       }
       if (known >= length) return ahead
-      this.dropRange(place)
+      this.dropRange(index)
     }
     return length
   }
@@ -143,13 +143,13 @@ export class TcpReassembly {
   /** Discards the message with the highest sequence number. @returns bytes of memory freed; 0 if nothing was queued */
   pruneHighest(): number {
     if (this.count === 0) return 0
-    const place = this.count - 1
-    const slot = this.order[place]!
+    const index = this.count - 1
+    const slot = this.order[index]!
     const mp = this.lasts[slot]!
     const before = this.held
     this.uncounted(mp)
     const previous = mp.prev
-    if (previous === null) this.forgetSlot(place)
+    if (previous === null) this.forgetSlot(index)
     else {
       previous.next = null
       this.lasts[slot] = previous
@@ -179,14 +179,14 @@ export class TcpReassembly {
 
   /** Position of the range that contains `seq`, or -1. */
   rangeAround(seq: number): number {
-    const place = this.placeOf(seq)
-    return place < this.count && ((this.startAt(place) - seq) | 0) <= 0 && this.endAt(place) !== seq
-      ? place
+    const index = this.indexOf(seq)
+    return index < this.count && ((this.startAt(index) - seq) | 0) <= 0 && this.endAt(index) !== seq
+      ? index
       : -1
   }
 
   /** Position of the first range that ends at or after `seq`. */
-  private placeOf(seq: number): number {
+  private indexOf(seq: number): number {
     const { order, ends } = this
     let low = 0
     let high = this.count
@@ -202,10 +202,10 @@ export class TcpReassembly {
   }
 
   /** Appends data to the end of a range. The data may reach or cover the next range. */
-  private append(place: number, mp: Mblk, seq: number, length: number): void {
-    const kept = this.makeRoom(place + 1, seq, length)
+  private append(index: number, mp: Mblk, seq: number, length: number): void {
+    const kept = this.makeRoom(index + 1, seq, length)
     if (kept < length) adjmsg(mp, kept - length)
-    const slot = this.order[place]!
+    const slot = this.order[index]!
     const last = this.lasts[slot]!
     last.next = mp
     mp.prev = last
@@ -214,27 +214,27 @@ export class TcpReassembly {
     this.ends[slot] = (seq + kept) | 0
     this.counted(mp)
     this.touch(slot)
-    if (place + 1 < this.count && this.startAt(place + 1) === this.ends[slot]) this.join(place)
+    if (index + 1 < this.count && this.startAt(index + 1) === this.ends[slot]) this.join(index)
   }
 
-  /** Merges the range at `place` with the adjacent next range. */
-  private join(place: number): void {
-    const slot = this.order[place]!
-    const after = this.order[place + 1]!
+  /** Merges the range at `index` with the adjacent next range. */
+  private join(index: number): void {
+    const slot = this.order[index]!
+    const after = this.order[index + 1]!
     const first = this.firsts[after]!
     const last = this.lasts[slot]!
     last.next = first
     first.prev = last
     this.lasts[slot] = this.lasts[after]!
     this.ends[slot] = this.ends[after]!
-    this.forgetSlot(place + 1)
+    this.forgetSlot(index + 1)
   }
 
-  private addRange(place: number, mp: Mblk, seq: number, end: number): void {
+  private addRange(index: number, mp: Mblk, seq: number, end: number): void {
     if (this.freeCount === 0) this.grow()
     const slot = this.free[--this.freeCount]!
-    this.order.copyWithin(place + 1, place, this.count)
-    this.order[place] = slot
+    this.order.copyWithin(index + 1, index, this.count)
+    this.order[index] = slot
     this.count++
     this.starts[slot] = seq
     this.ends[slot] = end
@@ -255,8 +255,8 @@ export class TcpReassembly {
     this.held -= heldBytes(mp)
   }
 
-  private dropRange(place: number): void {
-    let mp = this.firsts[this.order[place]!]!
+  private dropRange(index: number): void {
+    let mp = this.firsts[this.order[index]!]!
     for (;;) {
       const { next } = mp
       this.uncounted(mp)
@@ -264,12 +264,12 @@ export class TcpReassembly {
       if (next === null) break
       mp = next
     }
-    this.forgetSlot(place)
+    this.forgetSlot(index)
   }
 
-  private forgetSlot(place: number): void {
-    const slot = this.order[place]!
-    this.order.copyWithin(place, place + 1, this.count)
+  private forgetSlot(index: number): void {
+    const slot = this.order[index]!
+    this.order.copyWithin(index, index + 1, this.count)
     this.count--
     this.firsts[slot] = null
     this.lasts[slot] = null

@@ -6,7 +6,7 @@ import { setTimer } from '../tables/deadlines.ts'
 import { F_SACK, T_IDLE, T_LOSS, T_PERSIST, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { backedOff } from './rtt.ts'
-import { withinPatience } from './user-timeout.ts'
+import { withinUserTimeout } from './user-timeout.ts'
 
 /** Minimum probe timeout in ms, set by the timer's granularity (RFC 8985 §7.2). */
 const PROBE_MIN_MS = 2
@@ -15,7 +15,7 @@ export const IDLE_MS = 500
 
 /** Arms the retransmission timer for a full RTO from now, including backoff (RFC 6298 §5.1, §5.3). */
 export function armRetransmit(tcp: Tcp, tcb: Tcb): void {
-  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, backedOff(tcp, tcb))) | 0)
+  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, backedOff(tcp, tcb))) | 0)
 }
 
 /** Replaces a cancelled probe with the retransmission timer, counted from when the first record was sent. */
@@ -23,7 +23,7 @@ function armRetransmitFromFirst(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   const ageMs = Math.floor(((tcp.nowUs - board.xmitUs(board.slot(0))) | 0) / 1_000)
   const left = Math.max(1, backedOff(tcp, tcb) - Math.max(0, ageMs))
-  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, left)) | 0)
+  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, left)) | 0)
 }
 
 /** Arms the tail loss probe timer, if a probe is allowed (RFC 8985 §7.2). */
@@ -37,7 +37,7 @@ function armProbe(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   // Allow for the peer delaying its ACK of a lone segment.
   const extra = board.segments === 1 ? tcp.settings.rtoMinMs : PROBE_MIN_MS
   const timeout = Math.min(rto, Math.ceil((2 * tcb.srtt) / 1_000) + extra)
-  setTimer(tcp, tcb, T_LOSS, (tcp.nowMs + withinPatience(tcp, tcb, timeout)) | 0)
+  setTimer(tcp, tcb, T_LOSS, (tcp.nowMs + withinUserTimeout(tcp, tcb, timeout)) | 0)
   flight.reorderTimer = false
   return true
 }

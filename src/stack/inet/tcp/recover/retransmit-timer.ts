@@ -19,7 +19,7 @@ import { armRetransmit } from './loss-timer.ts'
 import { rackDetect } from './rack.ts'
 import { enterLoss, enterRecovery, reduceToFirst } from './recovery.ts'
 import { sentInVain } from './trouble.ts'
-import { withinPatience } from './user-timeout.ts'
+import { withinUserTimeout } from './user-timeout.ts'
 
 /** MUST-23: a SYN is retransmitted for at least three minutes. */
 const SYN_GIVE_UP_MS = 180_000
@@ -91,7 +91,7 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   emitSyn(tcp, tcb)
   let wait = tcb.rtoMs
   for (let i = 0; i < tcb.backoff && wait < rtoMaxMs; i++) wait *= 2
-  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, Math.min(wait, rtoMaxMs))) | 0)
+  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, Math.min(wait, rtoMaxMs))) | 0)
 }
 
 /** Handles expiry of RACK's reordering timer (RFC 8985 §6.3). */

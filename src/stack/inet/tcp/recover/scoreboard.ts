@@ -452,16 +452,16 @@ export class Scoreboard {
     this.linkAfter(this.newest, slot)
   }
 
-  /** Inserts a record after `place` in the time order, or as the oldest if `place` is -1. */
-  private linkAfter(place: number, slot: number): void {
+  /** Inserts a record after `index` in the time order, or as the oldest if `index` is -1. */
+  private linkAfter(index: number, slot: number): void {
     const { words } = this
     const at = slot * STRIDE
-    const newer = place < 0 ? this.oldest : words[place * STRIDE + NEWER]!
+    const newer = index < 0 ? this.oldest : words[index * STRIDE + NEWER]!
     words[at + FLAGS]! |= TIMED
-    words[at + OLDER] = place
+    words[at + OLDER] = index
     words[at + NEWER] = newer
-    if (place < 0) this.oldest = slot
-    else words[place * STRIDE + NEWER] = slot
+    if (index < 0) this.oldest = slot
+    else words[index * STRIDE + NEWER] = slot
     if (newer < 0) this.newest = slot
     else words[newer * STRIDE + OLDER] = slot
   }
@@ -470,13 +470,13 @@ export class Scoreboard {
   private linkByTime(slot: number, hint: number): void {
     const { words } = this
     const xmit = this.xmitUs(slot)
-    let place = hint >= 0 && ((this.xmitUs(hint) - xmit) | 0) <= 0 ? hint : -1
-    let next = place < 0 ? this.oldest : words[place * STRIDE + NEWER]!
+    let index = hint >= 0 && ((this.xmitUs(hint) - xmit) | 0) <= 0 ? hint : -1
+    let next = index < 0 ? this.oldest : words[index * STRIDE + NEWER]!
     while (next >= 0 && ((this.xmitUs(next) - xmit) | 0) <= 0) {
-      place = next
+      index = next
       next = words[next * STRIDE + NEWER]!
     }
-    this.linkAfter(place, slot)
+    this.linkAfter(index, slot)
   }
 
   private unlinkTimed(slot: number): void {

@@ -4,7 +4,7 @@
 
 import { congestionSsthresh } from '../congestion/control.ts'
 import type { Flight } from '../send/flight.ts'
-import { sendPiece } from '../send/send-piece.ts'
+import { sendNewData } from '../send/send-new-data.ts'
 import { F_FIN_QUEUED, F_FIN_SENT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import type { AckResult } from './ack-result.ts'
@@ -36,7 +36,7 @@ function probeWithNew(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const length = Math.min(unsent, tcb.sndMss, window)
   if (length <= 0 || (length < unsent && length < tcb.sndMss)) return false
   const fin = (tcb.flags & F_FIN_QUEUED) !== 0 && length === unsent && window > length
-  return sendPiece(tcp, tcb, flight, length, fin)
+  return sendNewData(tcp, tcb, flight, length, fin)
 }
 
 function probeWithLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {

@@ -10,7 +10,7 @@ import {
 import { ERROR_HOST_UNREACHABLE, ERROR_NET_UNREACHABLE } from '../../../transport/path-errors.ts'
 import { TCP_SETTINGS } from '../../../transport/settings.ts'
 import { connect } from '../open/open.ts'
-import { softErrorCame } from './trouble.ts'
+import { onSoftError } from './trouble.ts'
 
 let t: TcpTest
 
@@ -105,12 +105,12 @@ describe('inet/tcp/trouble', () => {
   it('SHLD-25, MUST-47: a soft ICMP error is told at once, and one only until the peer acknowledges something', () => {
     const peer = begin()
     t.write(peer.tcb, 'x')
-    softErrorCame(t.tcp, peer.tcb, ERROR_HOST_UNREACHABLE)
-    for (let i = 0; i < 100; i++) softErrorCame(t.tcp, peer.tcb, ERROR_NET_UNREACHABLE)
+    onSoftError(t.tcp, peer.tcb, ERROR_HOST_UNREACHABLE)
+    for (let i = 0; i < 100; i++) onSoftError(t.tcp, peer.tcb, ERROR_NET_UNREACHABLE)
     expect(t.troubles).toEqual([ERROR_HOST_UNREACHABLE])
     expect(peer.tcb.softError).toBe(ERROR_NET_UNREACHABLE)
     peer.send('A', { ack: peer.tcb.sndNxt })
-    softErrorCame(t.tcp, peer.tcb, ERROR_NET_UNREACHABLE)
+    onSoftError(t.tcp, peer.tcb, ERROR_NET_UNREACHABLE)
     expect(t.troubles).toEqual([ERROR_HOST_UNREACHABLE, ERROR_NET_UNREACHABLE])
   })
 

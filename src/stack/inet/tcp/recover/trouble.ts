@@ -26,7 +26,7 @@ export function sentInVain(tcp: Tcp, tcb: Tcb, expiries: number): void {
  * each period without progress.
  * @param code - from `transport/path-errors.ts`
  */
-export function softErrorCame(tcp: Tcp, tcb: Tcb, code: number): void {
+export function onSoftError(tcp: Tcp, tcb: Tcb, code: number): void {
   tcb.softError = code
   tcp.counters['errors-soft']++
   if ((tcb.flags & F_ERROR_REPORTED) !== 0) return

@@ -8,14 +8,14 @@ import { T_PERSIST, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
 /** Caps a timer delay of `ms` at the remaining user timeout. */
-export function withinPatience(tcp: Tcp, tcb: Tcb, ms: number): number {
+export function withinUserTimeout(tcp: Tcp, tcb: Tcb, ms: number): number {
   const { userTimeoutMs } = tcb.settings
   if (userTimeoutMs === 0) return ms
   return Math.max(1, Math.min(ms, userTimeoutMs - (tcp.clockMs - tcb.troubleAt)))
 }
 
 /** Whether the user timeout has expired. @param bit - the `T_*` bit of the timer that fired */
-export function isPatienceOver(tcp: Tcp, tcb: Tcb, bit: number): boolean {
+export function isUserTimeoutOver(tcp: Tcp, tcb: Tcb, bit: number): boolean {
   const { userTimeoutMs } = tcb.settings
   if (userTimeoutMs === 0 || tcp.clockMs - tcb.troubleAt < userTimeoutMs) return false
   return bit === T_PERSIST || tcb.state < ESTABLISHED || (tcb.flight !== null && tcb.flight.board.count > 0)

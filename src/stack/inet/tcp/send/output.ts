@@ -28,13 +28,13 @@ import { takeFlight } from './flight-pool.ts'
 import { isPaced } from './pacing.ts'
 import { searchPathMtu } from './path-mtu.ts'
 import { sendFirstAgain, windowClosed, windowMayStay } from './persist.ts'
-import { sendPiece } from './send-piece.ts'
+import { sendNewData } from './send-new-data.ts'
 import { superBytes, worthSending } from './super-size.ts'
 
 /** Data is sent without deferring once it fills 1/DEFER_DIVISOR of the window (as Linux's tso_win_divisor). */
 const DEFER_DIVISOR = 3
 /**
- * Reasons why {@link pieceLength} allows no data: the peer's window, the congestion window, or a small piece that waits
+ * Reasons why {@link segmentLength} allows no data: the peer's window, the congestion window, or a small piece that waits
  * for more data.
  */
 const BY_WINDOW = 0
@@ -167,7 +167,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     if (unsent === 0 && !fin) break
     const window = (tcb.sndUna + tcb.sndWnd - tcb.sndNxt) | 0
     const room = tcb.cwnd - pipe(tcb, flight)
-    const length = pieceLength(tcp, tcb, flight, unsent, window, room)
+    const length = segmentLength(tcp, tcb, flight, unsent, window, room)
     if (length < 0 || (length === BY_WINDOW && (unsent > 0 || window <= 0))) {
       limited = length === BY_CONGESTION
       if (length !== BY_WINDOW) break
@@ -185,7 +185,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     }
     waits = isPaced(tcp, tcb, flight)
     if (waits) break
-    if (!sendPiece(tcp, tcb, flight, length, fin && length === unsent && window > length)) {
+    if (!sendNewData(tcp, tcb, flight, length, fin && length === unsent && window > length)) {
       retryLater(tcp, tcb)
       break
     }
@@ -200,7 +200,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /** Size in bytes of the next segment or super-segment, or a `BY_*` reason. Also 0 if only a FIN is left. */
-function pieceLength(
+function segmentLength(
   tcp: Tcp,
   tcb: Tcb,
   flight: Flight,

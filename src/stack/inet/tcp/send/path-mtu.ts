@@ -9,7 +9,7 @@ import { endUndo } from '../recover/undo.ts'
 import { F_BLACK_HOLE, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { CA_LOSS, CA_OPEN, type Flight } from './flight.ts'
-import { sendPiece } from './send-piece.ts'
+import { sendNewData } from './send-new-data.ts'
 
 /**
  * Smallest accepted path MTU, as in `ip/routing/path-mtu.ts` and RFC 8200 §5. A smaller reported MTU is an attempt to make us
@@ -144,7 +144,7 @@ function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight, size: number): boolean {
   flight.mtuProbeSeq = seq
   flight.mtuProbeEnd = (seq + length) | 0
   flight.mtuProbeSize = size
-  const sent = sendPiece(tcp, tcb, flight, length, false)
+  const sent = sendNewData(tcp, tcb, flight, length, false)
   tcb.sndMss = mss
   if (sent) tcp.counters['path-mtu-probes']++
   else flight.mtuProbeSize = 0

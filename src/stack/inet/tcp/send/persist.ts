@@ -7,13 +7,13 @@ import { armRetransmit } from '../recover/loss-timer.ts'
 import { backedOff } from '../recover/rtt.ts'
 import { HAS_FIN } from '../recover/scoreboard.ts'
 import { sentInVain, troubleOver } from '../recover/trouble.ts'
-import { withinPatience } from '../recover/user-timeout.ts'
+import { withinUserTimeout } from '../recover/user-timeout.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { F_FIN_QUEUED, F_FIN_SENT, F_ORPHAN, T_PERSIST, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { emitSegment, emitTcbReset } from './emit.ts'
 import type { Flight } from './flight.ts'
-import { sendPiece } from './send-piece.ts'
+import { sendNewData } from './send-new-data.ts'
 import { isWindowTiny, zeroWindowBegan, zeroWindowEnded, zeroWindowMayLast } from './zero-window.ts'
 
 /** Longest time in ms that an orphaned connection keeps probing (SHLD-11). */
@@ -30,7 +30,7 @@ export function windowClosed(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 function armPersist(tcp: Tcp, tcb: Tcb): void {
-  setTimer(tcp, tcb, T_PERSIST, (tcp.nowMs + withinPatience(tcp, tcb, backedOff(tcp, tcb))) | 0)
+  setTimer(tcp, tcb, T_PERSIST, (tcp.nowMs + withinUserTimeout(tcp, tcb, backedOff(tcp, tcb))) | 0)
 }
 
 /** Aborts the connection if data has waited too long on a tiny window. @returns false if it was aborted */
@@ -78,7 +78,7 @@ function probeWithNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   tcp.counters['window-probes-out']++
   flight.probing = tcb.sndWnd === 0
   const { hasSmall, smallEnd } = flight
-  if (!sendPiece(tcp, tcb, flight, length, fin && length === unsent)) flight.probing = true
+  if (!sendNewData(tcp, tcb, flight, length, fin && length === unsent)) flight.probing = true
   else if (!flight.probing && tcb.flight === flight) armRetransmit(tcp, tcb)
   // A probe must not count as a small write for Nagle's rule.
   flight.hasSmall = hasSmall

@@ -223,9 +223,9 @@ describe('inet/tcp/module: trouble (RFC 9293 §3.8.3, §3.9.1.8)', () => {
   it('SHLD-9, MUST-20 (R1): the program, the log and IP hear of it; the log once in a second', () => {
     const { streams, link } = lose(true)
     expect(streams.map(heard)).toEqual([['TROUBLE_IND'], ['TROUBLE_IND']])
-    const told = t.events.filter(({ name }) => name === 'tcp.trouble')
-    expect(told.length).toBe(1)
-    expect(told[0]!.text).toMatch(/^10\.0\.0\.2:\d+-10\.0\.0\.1:1: what is sent is not acknowledged$/)
+    const reported = t.events.filter(({ name }) => name === 'tcp.trouble')
+    expect(reported.length).toBe(1)
+    expect(reported[0]!.text).toMatch(/^10\.0\.0\.2:\d+-10\.0\.0\.1:1: what is sent is not acknowledged$/)
     expect(counters()['delivery-doubted']).toBe(2)
     expect((stack.counters()['ip'] as Readonly<Record<string, number>>)['paths-doubted']).toBe(2)
     stack.detachLink('tun0')

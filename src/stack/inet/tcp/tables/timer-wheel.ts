@@ -10,7 +10,7 @@ const LEVELS = 4
 const WORDS = SLOTS / 32
 const ENTRIES_MIN = 64
 /** Maximum entries of a slot scanned to find its earliest deadline. */
-const LOOK_MAX = 16
+const SCAN_MAX = 16
 
 /** The wheel itself. Its entries are numbers starting at 1. */
 export class DeadlineWheel {
@@ -215,7 +215,7 @@ export class DeadlineWheel {
     let entry = this.heads[index]!
     let earliest = this.deadlines[entry]!
     for (let looked = 0; entry !== 0; entry = this.nexts[entry]!) {
-      if (++looked > LOOK_MAX) return begins
+      if (++looked > SCAN_MAX) return begins
       if (((this.deadlines[entry]! - earliest) | 0) < 0) earliest = this.deadlines[entry]!
     }
     return earliest

@@ -16,7 +16,7 @@ import { pace } from './pacing.ts'
  * @param fin - send the FIN after them
  * @returns false if no block was left, in which case nothing changed
  */
-export function sendPiece(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fin: boolean): boolean {
+export function sendNewData(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fin: boolean): boolean {
   const { queue, board } = flight
   const seq = tcb.sndNxt
   queue.settleCursor()

@@ -16,7 +16,10 @@ export const SEARCHED_STREAMS = 512
 /** Most connections and listeners that are shown: the oldest half, and the newest. */
 export const UNNAMED_MAX = 32
 
-export type PlumbingLook = Pick<PlumbingEntry, 'streams' | 'more' | 'copied' | 'isEstimate' | 'failedModules'>
+export type PlumbingSnapshot = Pick<
+  PlumbingEntry,
+  'streams' | 'more' | 'copied' | 'isEstimate' | 'failedModules'
+>
 
 const readQueues = (stream: Stream): AnyQueue[] => [
   stream.topNow,
@@ -51,7 +54,11 @@ function shownStreams(runtime: Runtime, links: readonly Stream[]): Stream[] {
 }
 
 /** Also has the meter count for the streams that are shown. */
-export function lookAtPlumbing(runtime: Runtime, links: readonly Stream[], meter: QueueMeter): PlumbingLook {
+export function lookAtPlumbing(
+  runtime: Runtime,
+  links: readonly Stream[],
+  meter: QueueMeter,
+): PlumbingSnapshot {
   const shown = shownStreams(runtime, links)
   const queues = shown.map(readQueues)
   meter.cover(queues.flat().flatMap(read => [read, read.other]))

@@ -9,15 +9,15 @@ import type { FlowAlarm, FlowClock } from './context.ts'
 /** Pause before a connection that failed without a transfer is opened again, in µs. */
 const RETRY_US = 100_000
 
-export interface KeptUser {
-  /** Gives it a connection, which it has until {@link KeptConnections.release}. */
+export interface PersistentConnectionUser {
+  /** Gives it a connection, which it has until {@link PersistentConnections.release}. */
   begin(connection: BulkConnection): void
   writable(): void
   /** @param failure - null if the sink has confirmed the transfer */
   finish(failure: string | null): void
 }
 
-export class KeptConnections {
+export class PersistentConnections {
   /** Resolves when no connection is in its first handshake any more. */
   readonly connected: Promise<void>
   private readonly count: number
@@ -27,9 +27,9 @@ export class KeptConnections {
   private readonly opening = new Set<BulkConnection>()
   /** The one that was used last is at the end, and is taken first: its congestion window is the freshest. */
   private readonly idle: BulkConnection[] = []
-  private readonly busy = new Map<BulkConnection, KeptUser>()
+  private readonly busy = new Map<BulkConnection, PersistentConnectionUser>()
   /** The transfers from `served` on wait, in their order. */
-  private waiting: KeptUser[] = []
+  private waiting: PersistentConnectionUser[] = []
   private served = 0
   private isClosed = false
   private readonly readiness = Promise.withResolvers<void>()
@@ -45,7 +45,7 @@ export class KeptConnections {
   }
 
   /** Gives the transfer a connection, as soon as one is idle. */
-  take(user: KeptUser): void {
+  take(user: PersistentConnectionUser): void {
     this.waiting.push(user)
     this.serve()
     if (this.idle.length === 0) this.fill()

@@ -19,11 +19,11 @@ function stackNow(): string {
 }
 
 /** @returns the place as `shop.test.js:12:5`, or an empty text if the stack has no frame of the test */
-export const callerPlace = (): string =>
+export const callerLocation = (): string =>
   outsideIncarnations(() => {
-    const places = fileFrames(stackNow()).map(({ file, line, column }) => `${file}:${line}:${column}`)
+    const locations = fileFrames(stackNow()).map(({ file, line, column }) => `${file}:${line}:${column}`)
     // The first frame is in this file, or in the bundle that has it. The simulator's other frames are nearby.
-    const own = `${dirname(places[0] ?? '/').replace(/\/runner$/, '')}/`
-    const place = places.find(one => !one.startsWith(own))
-    return place === undefined ? '' : relative('.', place)
+    const own = `${dirname(locations[0] ?? '/').replace(/\/runner$/, '')}/`
+    const location = locations.find(one => !one.startsWith(own))
+    return location === undefined ? '' : relative('.', location)
   })

@@ -1,14 +1,14 @@
 /** One transfer over a connection that stays open. It ends when the sink confirms it with a byte. */
 
 import type { BulkConnection } from '../services/iperf/bulk.ts'
-import type { KeptConnections, KeptUser } from './kept-connections.ts'
+import type { PersistentConnections, PersistentConnectionUser } from './persistent-connections.ts'
 import type { FlowSender } from './sender.ts'
 import { StreamSender } from './stream-sender.ts'
 
-export class KeptSender extends StreamSender implements KeptUser {
-  private readonly kept: KeptConnections
+export class PersistentSender extends StreamSender implements PersistentConnectionUser {
+  private readonly kept: PersistentConnections
 
-  constructor(kept: KeptConnections, ...rest: ConstructorParameters<typeof FlowSender>) {
+  constructor(kept: PersistentConnections, ...rest: ConstructorParameters<typeof FlowSender>) {
     super(...rest)
     this.kept = kept
   }

@@ -2,8 +2,8 @@
 
 import { devicesOf, joinsStacks } from '../file/end-devices.ts'
 import { ownAddresses } from '../file/expand/own-addresses.ts'
+import { type CableEnd, type KernelObject, portName } from '../file/kernel-objects.ts'
 import { modulesAtEnd } from '../file/link-modules.ts'
-import { type CableEnd, type LabPiece, portName } from '../file/pieces.ts'
 import { outerNamespace, uplinkStack } from '../file/stack-uplink.ts'
 import { asHostRoute } from '../topology/addressing.ts'
 import { cableValues, deviceValues } from '../topology/link-keys.ts'
@@ -18,7 +18,7 @@ import {
   type Topology,
 } from '../topology/topology.ts'
 
-const namespaceOf = (lab: string, node: LabNode): LabPiece => ({
+const namespaceOf = (lab: string, node: LabNode): KernelObject => ({
   kind: 'namespace',
   name: namespaceName(lab, node.name),
   congestion: node.congestion,
@@ -28,7 +28,7 @@ const namespaceOf = (lab: string, node: LabNode): LabPiece => ({
   ...(node.kind === 'linux' && node.ports && { ports: node.ports }),
 })
 
-export function piecesOf(topology: Topology): LabPiece[] {
+export function kernelObjectsOf(topology: Topology): KernelObject[] {
   const { name: lab, links } = topology
   const fabric = namespaceName(lab, FABRIC)
   const cableEnd = (end: LinkEnd, link: LabLink): CableEnd => {
@@ -41,7 +41,7 @@ export function piecesOf(topology: Topology): LabPiece[] {
       ...(devices && hasModules && { modules: modulesAtEnd(link, end.node) }),
     }
   }
-  const cables = links.filter(hasCable).flatMap((link): LabPiece[] => {
+  const cables = links.filter(hasCable).flatMap((link): KernelObject[] => {
     const { name } = link
     const cable = { ...deviceValues(link), ...cableValues(link), modules: link.modules ?? null }
     const ends = endsHere(topology, link)
@@ -57,7 +57,7 @@ export function piecesOf(topology: Topology): LabPiece[] {
       return [{ kind: 'pair', name, ...cable, ends: link.ends.map(end => cableEnd(end, link)), hasMemory }]
     }
     const ports = ends.map(
-      (end): LabPiece => ({
+      (end): KernelObject => ({
         kind: 'port',
         name: portName(topology, link, end.node),
         namespace: fabric,
@@ -68,7 +68,7 @@ export function piecesOf(topology: Topology): LabPiece[] {
     )
     return [{ kind: 'bridge', name, namespace: fabric, ...deviceValues(link) }, ...ports]
   })
-  const common: LabPiece = {
+  const common: KernelObject = {
     kind: 'namespace',
     name: fabric,
     isFabric: true,

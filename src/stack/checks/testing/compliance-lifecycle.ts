@@ -29,7 +29,7 @@ export const counterCases: Readonly<Record<string, Check>> = {
   },
 }
 
-export const lifeCases: Readonly<Record<string, Check>> = {
+export const lifecycleCases: Readonly<Record<string, Check>> = {
   'popped while messages are queued both ways: what arrives is in order, the rest is freed': bench => {
     const { top, bottom, stream, queue } = bench
     top.blocked = true

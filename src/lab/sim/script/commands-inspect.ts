@@ -139,7 +139,7 @@ const reset: Command = args => {
   }
 }
 
-export const LOOK_COMMANDS: Readonly<Record<string, Command>> = {
+export const INSPECT_COMMANDS: Readonly<Record<string, Command>> = {
   config,
   info,
   counters,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { BulkConnection } from '../services/iperf/bulk.ts'
-import { KeptConnections, type KeptUser } from './kept-connections.ts'
+import { PersistentConnections, type PersistentConnectionUser } from './persistent-connections.ts'
 
 it('node/flows: a reset fails only the transfer on that connection, which is opened again', () => {
   const made: BulkConnection[] = []
@@ -13,8 +13,12 @@ it('node/flows: a reset fails only the transfer on that connection, which is ope
       return { set() {}, cancel() {} }
     },
   }
-  const kept = new KeptConnections(1, () => made[made.push({ abort() {} } as BulkConnection) - 1]!, clock)
-  const user = (name: string): KeptUser => ({
+  const kept = new PersistentConnections(
+    1,
+    () => made[made.push({ abort() {} } as BulkConnection) - 1]!,
+    clock,
+  )
+  const user = (name: string): PersistentConnectionUser => ({
     begin: connection => log.push(`${name} on ${made.indexOf(connection)}`),
     writable() {},
     finish(failure) {

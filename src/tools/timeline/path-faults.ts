@@ -20,12 +20,12 @@ function hopsBetween(outline: Outline, from: string, to: string, exitOf: SeenExi
     const exit = exitOf(node) ?? ''
     const isOther = ({ ends }: OutlineLink): boolean =>
       ends.some(end => end.node === node && !end.interfaces.includes(exit))
-    const [seen] = shortestWay(
+    const [seen] = shortestPath(
       outline.links.filter(link => !isOther(link)),
       node,
       to,
     )
-    const hop = seen ?? shortestWay(outline.links, node, to)[0]
+    const hop = seen ?? shortestPath(outline.links, node, to)[0]
     if (hop === undefined) break
     hops.push(hop)
   }
@@ -33,7 +33,7 @@ function hopsBetween(outline: Outline, from: string, to: string, exitOf: SeenExi
 }
 
 /** Among equals, the link that comes first wins. */
-function shortestWay(links: readonly OutlineLink[], from: string, to: string): Hop[] {
+function shortestPath(links: readonly OutlineLink[], from: string, to: string): Hop[] {
   const reached = new Map<string, Hop | null>([[from, null]])
   const unused = new Set(links)
   for (const node of reached.keys()) {

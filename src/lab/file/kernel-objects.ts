@@ -22,7 +22,7 @@ interface Cable extends DeviceValues, Omit<CableValues, 'modules'> {
   readonly modules: LabLink['modules'] | null
 }
 
-export type LabPiece =
+export type KernelObject =
   | {
       readonly kind: 'namespace'
       readonly name: string
@@ -53,33 +53,35 @@ export type LabPiece =
       readonly hasMemory: boolean
     })
 
-export type PieceOf<K extends LabPiece['kind']> = Extract<LabPiece, { kind: K }>
+export type KernelObjectOf<K extends KernelObject['kind']> = Extract<KernelObject, { kind: K }>
 
-export const pieceKey = ({ kind, name }: LabPiece): string => `${kind} ${name}`
+export const kernelObjectKey = ({ kind, name }: KernelObject): string => `${kind} ${name}`
 
-/** The pieces that `piece` depends on. */
-function needsOf(piece: LabPiece): string[] {
-  switch (piece.kind) {
+/** The pieces that `kernelObject` depends on. */
+function needsOf(kernelObject: KernelObject): string[] {
+  switch (kernelObject.kind) {
     case 'namespace':
       return []
     case 'bridge':
-      return [`namespace ${piece.namespace}`]
+      return [`namespace ${kernelObject.namespace}`]
     case 'port':
       return [
-        piece.bridge === null ? `namespace ${piece.namespace}` : `bridge ${piece.bridge}`,
-        `namespace ${piece.end.namespace}`,
+        kernelObject.bridge === null
+          ? `namespace ${kernelObject.namespace}`
+          : `bridge ${kernelObject.bridge}`,
+        `namespace ${kernelObject.end.namespace}`,
       ]
     case 'pair':
-      return piece.ends.flatMap(({ namespace, devices }) =>
+      return kernelObject.ends.flatMap(({ namespace, devices }) =>
         [namespace, ...(devices ? [devices.namespace] : [])].map(name => `namespace ${name}`),
       )
   }
 }
 
 /** The ends that a cable has at nodes. */
-export function cableEnds(piece: LabPiece): readonly CableEnd[] {
-  if (piece.kind === 'pair') return piece.ends
-  return piece.kind === 'port' ? [piece.end] : []
+export function cableEnds(kernelObject: KernelObject): readonly CableEnd[] {
+  if (kernelObject.kind === 'pair') return kernelObject.ends
+  return kernelObject.kind === 'port' ? [kernelObject.end] : []
 }
 
 /**
@@ -96,8 +98,8 @@ export function portName({ numbers }: Topology, { name }: LabLink, node: string)
 export interface Difference {
   readonly stay: ReadonlySet<string>
   /** Pieces to remove, in reverse order of creation. */
-  readonly gone: readonly LabPiece[]
-  readonly missing: readonly LabPiece[]
+  readonly gone: readonly KernelObject[]
+  readonly missing: readonly KernelObject[]
 }
 
 /**
@@ -105,19 +107,19 @@ export interface Difference {
  * @param isSound - returns false for a piece that must be recreated in any case
  */
 export function differenceOf(
-  there: ReadonlyMap<string, LabPiece>,
-  wanted: readonly LabPiece[],
-  isSound: (piece: LabPiece) => boolean = () => true,
+  there: ReadonlyMap<string, KernelObject>,
+  wanted: readonly KernelObject[],
+  isSound: (kernelObject: KernelObject) => boolean = () => true,
 ): Difference {
   const stay = new Set<string>()
-  for (const piece of wanted) {
-    const key = pieceKey(piece)
-    const needsStay = needsOf(piece).every(need => stay.has(need))
-    if (needsStay && isSound(piece) && isDeepStrictEqual(there.get(key), piece)) stay.add(key)
+  for (const kernelObject of wanted) {
+    const key = kernelObjectKey(kernelObject)
+    const needsStay = needsOf(kernelObject).every(need => stay.has(need))
+    if (needsStay && isSound(kernelObject) && isDeepStrictEqual(there.get(key), kernelObject)) stay.add(key)
   }
   return {
     stay,
-    gone: [...there.values()].filter(piece => !stay.has(pieceKey(piece))).reverse(),
-    missing: wanted.filter(piece => !stay.has(pieceKey(piece))),
+    gone: [...there.values()].filter(kernelObject => !stay.has(kernelObjectKey(kernelObject))).reverse(),
+    missing: wanted.filter(kernelObject => !stay.has(kernelObjectKey(kernelObject))),
   }
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { OutlineLink } from '../../../node/watch/entries.ts'
 import type { Moment } from '../../timeline/answers.ts'
-import { groupText, isParted } from './looks.ts'
+import { groupText, isParted } from './appearance.ts'
 
 const NODES = ['a', 'b', 'c', 'd', 'e']
 const LAN: OutlineLink = {

@@ -29,9 +29,9 @@ import {
   hostState,
 } from './state.ts'
 
-function setHostSysctls(place: LabProcessContext, { name, host }: LabNode): void {
+function setHostSysctls(context: LabProcessContext, { name, host }: LabNode): void {
   for (const [setting, value] of Object.entries(host?.sysctls ?? {}))
-    setSysctl(place.site.shim, hostNamespace(place, name), setting, value)
+    setSysctl(context.site.shim, hostNamespace(context, name), setting, value)
 }
 
 /** After a change of the lab, new interfaces get their `sysctls`, and hosts that start anew lose their faults. */
@@ -41,26 +41,26 @@ export function updateHosts(lab: RunningLab, starting: ReadonlySet<string>): voi
     const { name } = node
     if (starting.has(name) && (stopped.has(name) || paused.has(name)))
       lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
-    if (node.host !== undefined && newInterfaces.has(name)) setHostSysctls(lab.place, node)
+    if (node.host !== undefined && newInterfaces.has(name)) setHostSysctls(lab.context, node)
   }
 }
 
-async function startPortProxy(place: LabProcessContext, node: LabNode): Promise<void> {
+async function startPortProxy(context: LabProcessContext, node: LabNode): Promise<void> {
   const program = compiledFile('lab/port-proxy.js')
-  const { published, close } = await openHostPorts(place.directory, node)
+  const { published, close } = await openHostPorts(context.directory, node)
   const words = [
     program,
     published.map(({ to, suffix }) => `${to}${suffix}`).join(),
     ...node.addresses.map(cidrAddress),
   ]
-  const log = openSync(place.directory.log(node.name), 'a', 0o600)
+  const log = openSync(context.directory.log(node.name), 'a', 0o600)
   try {
     const { lookup } = published[0]!
     const sockets = published.map(({ descriptor }) => descriptor)
     // Without the lookup, every client counts as a stranger.
     const stdio = ['ignore' as const, log, log, ...sockets, lookup < 0 ? log : lookup]
-    const env = { [PORT_FAULTS_VARIABLE]: place.directory.portFiles(node.name).faults }
-    spawnInside(place, node.name, process.execPath, words, { detached: true, stdio, env }).unref()
+    const env = { [PORT_FAULTS_VARIABLE]: context.directory.portFiles(node.name).faults }
+    spawnInside(context, node.name, process.execPath, words, { detached: true, stdio, env }).unref()
   } finally {
     closeSync(log)
     close()
@@ -69,20 +69,20 @@ async function startPortProxy(place: LabProcessContext, node: LabNode): Promise<
 
 /** A host without programs and ports gets no process and no file. @throws StackError */
 export async function startHost(start: HostStart): Promise<void> {
-  const { place, node } = start
+  const { context, node } = start
   for (const file of ['run', 'init'] as const)
-    rmSync(place.directory.hostFile(node.name, file), { recursive: true, force: true })
-  forgetCommands(place.directory, node.name)
-  announceHost(place, node)
-  setHostSysctls(place, node)
-  reserveNeighbours(place, [node.name])
-  await certify(place, node)
+    rmSync(context.directory.hostFile(node.name, file), { recursive: true, force: true })
+  forgetCommands(context.directory, node.name)
+  announceHost(context, node)
+  setHostSysctls(context, node)
+  reserveNeighbours(context, [node.name])
+  await certify(context, node)
   if (node.exec.length === 0 && node.host === undefined && node.ports === undefined) return
-  makeOwnRun(place.directory, node.name)
+  makeOwnRun(context.directory, node.name)
   // Do not pass on our descriptors: a daemon would hold them open.
   withholdDescriptors()
-  if (node.ports?.length) await startPortProxy(place, node)
-  if (node.host?.image !== undefined) await startContainer(place, node)
+  if (node.ports?.length) await startPortProxy(context, node)
+  if (node.host?.image !== undefined) await startContainer(context, node)
   await runPrograms(start)
 }
 
@@ -90,16 +90,16 @@ const silence = (lab: RunningLab, name: string, isOn: boolean): void =>
   lab.links(name, control => control.setBlackholeRule(isOn))
 
 async function endPrograms(
-  { place, directory }: RunningLab,
+  { context, directory }: RunningLab,
   name: string,
   isOrderly: boolean,
 ): Promise<void> {
   markProgramsHit(directory, name)
   // A container's first process comes last, since its end kills all others.
   const init = containerInit(directory, name)
-  const programs = isOrderly ? hostProcesses(place, name).filter(({ pid }) => pid !== init?.pid) : []
+  const programs = isOrderly ? hostProcesses(context, name).filter(({ pid }) => pid !== init?.pid) : []
   await endProcesses(() => programs.filter(isAlive))
-  await endProcesses(() => hostProcesses(place, name), 0)
+  await endProcesses(() => hostProcesses(context, name), 0)
   await removeContainers(directory, [name])
 }
 
@@ -128,7 +128,7 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
   silence(lab, name, false)
   lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
   try {
-    await startHost({ place: lab.place, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isAgain: true })
+    await startHost({ context: lab.context, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isAgain: true })
   } catch (error) {
     await stopHost(lab, name, 'kill')
     throw error
@@ -140,8 +140,8 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
 
 /** No program runs while the host is silent, since its sends would fail. */
 export function signalHost(lab: RunningLab, name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
-  const { place } = lab
+  const { context } = lab
   if (signal === 'SIGCONT') silence(lab, name, false)
-  signalAll(() => hostProcesses(place, name), signal)
+  signalAll(() => hostProcesses(context, name), signal)
   if (signal === 'SIGSTOP') silence(lab, name, true)
 }

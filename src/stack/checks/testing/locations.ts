@@ -2,7 +2,7 @@
 
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Dblk, Mblk } from '../../streams/mblk/mblk.ts'
-import { framesOf, placeInStack } from '../stack-frames.ts'
+import { framesOf, locationInStack } from '../stack-frames.ts'
 import type { Clue } from './mistake.ts'
 
 /** Most uses that a trace keeps for each block. */
@@ -49,8 +49,8 @@ export class UseTrace {
     }
   }
 
-  placeOf([dblk, kind]: NonNullable<Clue['block']>): string | null {
-    if (kind === 'allocated') return placeInStack(this.allocations.get(dblk)?.stack)
+  locationOf([dblk, kind]: NonNullable<Clue['block']>): string | null {
+    if (kind === 'allocated') return locationInStack(this.allocations.get(dblk)?.stack)
     for (const { field, stack = '' } of this.uses.get(dblk)?.toReversed() ?? []) {
       const frames = framesOf(stack)
       const [first] = frames
@@ -58,8 +58,8 @@ export class UseTrace {
         (field === 'bytes' || field === 'dblk') && (first?.place || /(^|\.)bytes\b/.test(first?.name ?? ''))
       const callee = frames[frames.findIndex(({ place }) => place) - 1]?.name ?? ''
       const isWrite = kind === 'written' && /(^|\.)(set|put[UI]|compute)\w*/.test(callee)
-      const place = kind === 'used' || isView || isWrite ? placeInStack(stack) : null
-      if (place !== null) return place
+      const location = kind === 'used' || isView || isWrite ? locationInStack(stack) : null
+      if (location !== null) return location
     }
     return null
   }

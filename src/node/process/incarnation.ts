@@ -31,7 +31,7 @@ export interface NodePlan {
   readonly tune?: () => void
 }
 
-export interface LifeOptions extends NodeOptions {
+export interface RunIncarnationOptions extends NodeOptions {
   /** That of the plan by default. */
   readonly config?: NodeConfig
   /** Ends the node in order. */
@@ -43,7 +43,7 @@ export interface LifeOptions extends NodeOptions {
   onEnding(): void
 }
 
-export interface LifeOutcome {
+export interface IncarnationOutcome {
   readonly name: string
   readonly uptimeSeconds: number
   readonly arenaWhole: boolean
@@ -54,7 +54,7 @@ export interface LifeOutcome {
 }
 
 /** The process that `node run` runs in. */
-export interface LifeProcess {
+export interface IncarnationProcess {
   readonly env: Readonly<Record<string, string | undefined>>
   /** Ends the node in order. */
   readonly signal: AbortSignal
@@ -65,13 +65,13 @@ export interface LifeProcess {
 }
 
 /** Resolves when the node has ended for good. */
-export type RunNode = (plan: NodePlan, process: LifeProcess) => Promise<LifeOutcome>
+export type RunNode = (plan: NodePlan, process: IncarnationProcess) => Promise<IncarnationOutcome>
 
 /** Resolves when the node has ended. @throws StackError if it does not start */
-export async function runLife(
+export async function runIncarnation(
   { features, file, config: own, control, events, tune }: NodePlan,
-  options: LifeOptions,
-): Promise<LifeOutcome> {
+  options: RunIncarnationOptions,
+): Promise<IncarnationOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
   const onCreated = await earlyWatcher(control)
   const faults = new Uncaught(blameModules)

@@ -1,7 +1,7 @@
 /** Ends, pauses and resumes one node: by signals in a process of its own, and by orders in a shared one. */
 import { RESUME_SIGNAL } from '../../stack/machine/host.ts'
 import { pluginKeysOf, supervisorOf } from '../file/plugin-settings.ts'
-import type { ProcessRecord, SharedLifeRecord } from '../state/journal.ts'
+import type { ProcessRecord, SharedIncarnationRecord } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import {
   endProcesses,
@@ -12,7 +12,7 @@ import {
   markedProcesses,
   signalProcess,
 } from '../state/marks.ts'
-import { lifeOf, stateOfLife } from '../state/node-life.ts'
+import { lifeOf, stateOfIncarnation } from '../state/node-incarnation.ts'
 import type { RunningLab } from './running-lab.ts'
 import { PendingOrder, refuseStuck } from './shared/orders.ts'
 import { refuseFrozen } from './shared/processes.ts'
@@ -32,11 +32,11 @@ export interface NodeLifeControl {
 }
 
 /** @returns null if the node does not run */
-export function lifeControl(lab: RunningLab, node: string): NodeLifeControl | null {
-  const life = lifeOf(lab.summary(), node)
-  if (life === null || stateOfLife(life) === 'ended') return null
-  if (life.shared !== null) return byOrders(lab.directory, life.shared)
-  return bySignals(lab.site.mark, life.process, isSupervised(lab, node))
+export function lifecycleControl(lab: RunningLab, node: string): NodeLifeControl | null {
+  const incarnation = lifeOf(lab.summary(), node)
+  if (incarnation === null || stateOfIncarnation(incarnation) === 'ended') return null
+  if (incarnation.shared !== null) return byOrders(lab.directory, incarnation.shared)
+  return bySignals(lab.site.mark, incarnation.process, isSupervised(lab, node))
 }
 
 /** False for a node that an interrupted change has dropped from the topology. */
@@ -78,25 +78,25 @@ function bySignals(mark: string, process: ProcessRecord, hasChild: boolean): Nod
   }
 }
 
-function byOrders(directory: LabDirectory, life: SharedLifeRecord): NodeLifeControl {
+function byOrders(directory: LabDirectory, incarnation: SharedIncarnationRecord): NodeLifeControl {
   const end = async (how: 'kill' | 'power-off'): Promise<void> => {
-    await new PendingOrder(directory, life, how).wait()
+    await new PendingOrder(directory, incarnation, how).wait()
   }
   return {
     check() {
-      refuseFrozen(life.process, `${directory.lab}/${life.node}`)
-      refuseStuck(directory, life)
+      refuseFrozen(incarnation.process, `${directory.lab}/${incarnation.node}`)
+      refuseStuck(directory, incarnation)
     },
     async stop(patienceMs) {
-      if (!(await new PendingOrder(directory, life, 'stop').wait(patienceMs))) await end('kill')
+      if (!(await new PendingOrder(directory, incarnation, 'stop').wait(patienceMs))) await end('kill')
     },
     kill: () => end('kill'),
     powerOff: () => end('power-off'),
-    pause: () => new PendingOrder(directory, life, 'pause').block(),
+    pause: () => new PendingOrder(directory, incarnation, 'pause').block(),
     resume() {
       // The status shows all nodes of a frozen process as paused, and `lab fault reset` must be able to resume them.
-      if (isPaused(life.process)) resumeProcess(life.process)
-      new PendingOrder(directory, life, 'continue').block()
+      if (isPaused(incarnation.process)) resumeProcess(incarnation.process)
+      new PendingOrder(directory, incarnation, 'continue').block()
     },
   }
 }

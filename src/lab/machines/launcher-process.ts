@@ -80,28 +80,28 @@ async function claim(
 async function holdLab(
   features: Features,
   plan: LaunchPlan,
-  life: AbortController,
+  lifetime: AbortController,
   commandGone: Promise<unknown>,
 ): Promise<void> {
   const directory = new LabDirectory(plan.topology.name)
   const id = randomBytes(8).toString('hex')
-  const ended = once(life.signal, 'abort').then(() => Promise.reject(life.signal.reason))
+  const ended = once(lifetime.signal, 'abort').then(() => Promise.reject(lifetime.signal.reason))
   ended.catch(() => {})
   if (!(await claim(features, directory, plan, id)))
     return reply({ result: { result: 'already', roundTrips: [], grants: [] } })
   const watchdog = startWatchdog(directory, plan)
-  const launcher = new Launcher(features, plan, directory, life, say)
+  const launcher = new Launcher(features, plan, directory, lifetime, say)
   // No command can reach a lab without its files. A logout removes them if they are in XDG_RUNTIME_DIR.
-  setInterval(() => directory.exists || life.abort(onPurpose('its files were removed')), FILES_CHECK_MS)
+  setInterval(() => directory.exists || lifetime.abort(onPurpose('its files were removed')), FILES_CHECK_MS)
   let isUp = false
-  void commandGone.then(() => isUp || life.abort(onPurpose('"lab up" has ended')))
+  void commandGone.then(() => isUp || lifetime.abort(onPurpose('"lab up" has ended')))
   try {
     const result = await Promise.race([launcher.bringUp(id), ended])
     isUp = true
     reply({ result })
     await ended
   } catch (error) {
-    life.abort(error)
+    lifetime.abort(error)
     const { code, message } = errorSummary(error)
     if (isUp && code !== 'ERR_CONN_ABORTED') {
       await launcher.copyLastLogs()
@@ -123,16 +123,16 @@ const onPurpose = (reason: string): StackError => new StackError('ERR_CONN_ABORT
 
 /** Reads the plan from the standard input. If that input closes before the lab is up, the lab is removed again. */
 export async function runLauncher(features: Features): Promise<void> {
-  const life = new AbortController()
+  const lifetime = new AbortController()
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
-  process.on('uncaughtException', error => life.abort(error))
-  process.on('SIGINT', () => life.abort(onPurpose('the lab was taken down')))
+  process.on('uncaughtException', error => lifetime.abort(error))
+  process.on('SIGINT', () => lifetime.abort(onPurpose('the lab was taken down')))
   for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'])
-    process.on(signal, () => life.abort(new StackError('ERR_HOST', `its launcher got ${signal}`)))
+    process.on(signal, () => lifetime.abort(new StackError('ERR_HOST', `its launcher got ${signal}`)))
   const messages = messagesOf<LaunchPlan>(process.stdin)
   const { value: plan } = await messages.next()
   if (plan !== undefined)
-    await holdLab(features, plan, life, messages.next()).catch((error: unknown) =>
+    await holdLab(features, plan, lifetime, messages.next()).catch((error: unknown) =>
       reply({ error: sentError(error) }),
     )
   await new Promise(resolve => process.stdout.write('', resolve))

@@ -5,7 +5,7 @@ import { UNREAD_PLACE } from '../../stack/base/verdict-sum.ts'
 import { FABRIC } from '../topology/topology.ts'
 import type { LabStatus } from './status.ts'
 
-export interface Ailment extends Pick<Deviation, 'node' | 'place' | 'text'> {
+export interface HealthProblem extends Pick<Deviation, 'node' | 'place' | 'text'> {
   /** `fault`: a node is stopped or paused. `code`: a user's code has failed. `silence`: a process has not answered. */
   readonly cause: 'fault' | 'code' | 'silence' | 'other'
 }
@@ -16,9 +16,9 @@ const HELPERS = {
   gateway: 'the gateway of the uplink',
 } as const
 
-export function ailmentsOf(status: LabStatus): Ailment[] {
-  const found: Ailment[] = []
-  const add = (cause: Ailment['cause'], place: string, text: string, node?: string): void =>
+export function healthProblemsOf(status: LabStatus): HealthProblem[] {
+  const found: HealthProblem[] = []
+  const add = (cause: HealthProblem['cause'], place: string, text: string, node?: string): void =>
     void found.push({ cause, place, text, ...(node !== undefined && { node }) })
   for (const { name, healthy, state, problem, isSilent } of status.nodes) {
     const isFaulted = problem === undefined && (state === 'stopped' || state === 'paused')
@@ -41,15 +41,15 @@ export function ailmentsOf(status: LabStatus): Ailment[] {
 }
 
 export function isHealthy(status: LabStatus): boolean {
-  return ailmentsOf(status).length === 0
+  return healthProblemsOf(status).length === 0
 }
 
 /** A busy machine can keep a process from answering, so that alone fails no measurement. */
-const kindOf = (cause: Ailment['cause']): DeviationKind => (cause === 'silence' ? 'late' : 'skipped')
+const kindOf = (cause: HealthProblem['cause']): DeviationKind => (cause === 'silence' ? 'late' : 'skipped')
 
 /** @param when - such as `after the measurement` */
-export const ailmentDeviation = (
-  { cause, text, ...where }: Ailment,
+export const healthDeviation = (
+  { cause, text, ...where }: HealthProblem,
   when: string,
   lastMs: number,
 ): Deviation => ({
@@ -59,7 +59,7 @@ export const ailmentDeviation = (
 })
 
 /** True if the verdict already has a deviation for this problem. */
-export const isTold = ({ node, place, cause }: Ailment, { deviations }: Verdict): boolean =>
+export const isTold = ({ node, place, cause }: HealthProblem, { deviations }: Verdict): boolean =>
   deviations.some(one =>
     cause === 'code'
       ? one.kind === 'code' && (node === undefined || one.node === node)
@@ -69,7 +69,7 @@ export const isTold = ({ node, place, cause }: Ailment, { deviations }: Verdict)
   )
 
 /** The ill health that no process has reported in its own verdict, such as a program that has died. */
-export const untoldAilments = (status: LabStatus, lastMs: number): Deviation[] =>
-  ailmentsOf(status)
+export const unreportedHealthProblems = (status: LabStatus, lastMs: number): Deviation[] =>
+  healthProblemsOf(status)
     .filter(one => (one.cause === 'silence' || one.cause === 'other') && !isTold(one, status.verdict!))
-    .map(one => ailmentDeviation(one, 'in the lab', lastMs))
+    .map(one => healthDeviation(one, 'in the lab', lastMs))

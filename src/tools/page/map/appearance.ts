@@ -75,7 +75,7 @@ export function lossText(ends: readonly (Rates | undefined)[]): string {
   return `${countText(sum('lostPerSecond'))}/s, ${bytesText(sum('queuedBytes'))}`
 }
 
-export interface NodeLook {
+export interface NodeAppearance {
   readonly state: NodeState['state']
   readonly role: string
   readonly leads: boolean
@@ -89,7 +89,7 @@ export interface NodeLook {
   readonly spoken: string
 }
 
-export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook {
+export function nodeAppearance({ name, kind }: OutlineNode, moment: Moment): NodeAppearance {
   const { state = 'runs', roles = {}, term, bitsPerSecond = 0, traffic = [] } = moment.nodes[name] ?? {}
   const all = Object.values(roles)
   const leading = all.find(role => LEADING.test(role))
@@ -159,7 +159,7 @@ export const stateLines = (fault: LinkFault, state: LinkState | undefined): Labe
         ...settingLines(state?.impair ?? null),
       ])
 
-export interface CableLook {
+export interface CableAppearance {
   readonly fault: LinkFault
   /** True if a one-way cut loses the packets of the cable's second node. */
   readonly isCutBack: boolean
@@ -171,7 +171,11 @@ export interface CableLook {
 }
 
 /** @param links - all links of the lab; null for a map without labels */
-export function cableLook(cable: Cable, moment: Moment, links: readonly OutlineLink[] | null): CableLook {
+export function cableAppearance(
+  cable: Cable,
+  moment: Moment,
+  links: readonly OutlineLink[] | null,
+): CableAppearance {
   const { link, nodes } = cable
   const state = moment.links[link.name]
   const isMember = nodes[1] === null

@@ -1,11 +1,11 @@
 /** Makes and removes the pieces of a lab that the kernel holds. */
 import { type LongWork, stepThrough } from '../base/long-work.ts'
-import { cableEnds, type LabPiece } from '../file/pieces.ts'
+import { cableEnds, type KernelObject } from '../file/kernel-objects.ts'
 import type { LabJournal } from '../state/journal.ts'
 import { detectDuplicates, firstDevice, isOfHost, makeBridge, makePair, makePort } from './link-devices.ts'
 import { makeOwnNamespace, type NamespaceSite, removeLink, removeNamespaces } from './namespaces.ts'
 
-function makePiece(site: NamespaceSite, journal: LabJournal, piece: LabPiece): void {
+function makeKernelObject(site: NamespaceSite, journal: LabJournal, piece: KernelObject): void {
   switch (piece.kind) {
     case 'namespace':
       makeOwnNamespace(site, journal, piece)
@@ -28,22 +28,26 @@ function makePiece(site: NamespaceSite, journal: LabJournal, piece: LabPiece): v
  * interrupt is noticed.
  * @throws StackError if the host refuses; the journal shows what was made until then
  */
-export async function makePieces(
+export async function makeKernelObjects(
   site: NamespaceSite,
   journal: LabJournal,
-  pieces: readonly LabPiece[],
+  kernelObjects: readonly KernelObject[],
   work: LongWork,
 ): Promise<void> {
-  await stepThrough(pieces, 'namespaces and devices are made', work, piece => makePiece(site, journal, piece))
-  for (const end of pieces.flatMap(cableEnds).filter(isOfHost)) detectDuplicates(site, end)
+  await stepThrough(kernelObjects, 'namespaces and devices are made', work, kernelObject =>
+    makeKernelObject(site, journal, kernelObject),
+  )
+  for (const end of kernelObjects.flatMap(cableEnds).filter(isOfHost)) detectDuplicates(site, end)
 }
 
 /** Removes a piece, if it still exists. A namespace's processes must have ended first. */
-export function removePiece(site: NamespaceSite, piece: LabPiece): void {
-  if (piece.kind === 'namespace') removeNamespaces(site, [piece.name], piece.name)
+export function removeKernelObject(site: NamespaceSite, kernelObject: KernelObject): void {
+  if (kernelObject.kind === 'namespace') removeNamespaces(site, [kernelObject.name], kernelObject.name)
   else {
-    const { namespace, name } = piece.kind === 'pair' ? firstDevice(piece.ends[0]!) : piece
+    const { namespace, name } =
+      kernelObject.kind === 'pair' ? firstDevice(kernelObject.ends[0]!) : kernelObject
     removeLink(site, namespace, name)
   }
-  for (const { devices } of cableEnds(piece)) if (devices) removeLink(site, devices.namespace, devices.tap)
+  for (const { devices } of cableEnds(kernelObject))
+    if (devices) removeLink(site, devices.namespace, devices.tap)
 }

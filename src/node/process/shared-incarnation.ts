@@ -19,7 +19,7 @@ import { ControlPort } from '../control/control.ts'
 import { type CodeOwner, codeOwners } from '../modules/code-owner.ts'
 import { hasLoadedModules } from '../modules/stray-faults.ts'
 import { type CreationListener, Node } from '../node.ts'
-import { earlyWatcher, leakText } from './node-life.ts'
+import { earlyWatcher, leakText } from './incarnation.ts'
 import type { SharedConfigs } from './shared-config.ts'
 import { SharedControl } from './shared-control.ts'
 import type { LoadedNode } from './shared-load.ts'
@@ -39,7 +39,7 @@ export interface SharedNodePlan {
 
 export type SharedEnd = 'stop' | 'kill' | 'power-off'
 
-export interface SharedLife {
+export interface SharedIncarnation {
   /**
    * Resolves with words such as "exit code 1" when the node has ended for any reason. Its devices and sockets are
    * closed by then. It never rejects.
@@ -53,7 +53,7 @@ export interface SharedLife {
 }
 
 /** The parts that the lives of a process have in common. */
-export interface LifeHome {
+export interface IncarnationHost {
   readonly shim: Shim
   readonly configs: SharedConfigs
   readonly slabs: SharedSlabs
@@ -69,10 +69,10 @@ export interface LifeHome {
 
 const KILLED = 'signal SIGKILL'
 
-export class NodeInProcess implements SharedLife, CodeOwner {
+export class NodeInProcess implements SharedIncarnation, CodeOwner {
   readonly ended: Promise<string>
   identity: CodeOwner['identity'] = null
-  private readonly home: LifeHome
+  private readonly home: IncarnationHost
   private readonly memory: NodeMemory
   /** The context in which this node owns the code that runs. Any node may load a user's file later. */
   private readonly scope: AsyncResource
@@ -89,7 +89,7 @@ export class NodeInProcess implements SharedLife, CodeOwner {
   private isPoweredOff = false
   private hasCrashed = false
 
-  constructor(plan: SharedNodePlan, home: LifeHome) {
+  constructor(plan: SharedNodePlan, home: IncarnationHost) {
     this.home = home
     this.memory = new NodeMemory(home.shim, home.slabs)
     this.scope = codeOwners.run(this, () => new AsyncResource('PutnextNode'))
