@@ -49,8 +49,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'two successors write their views one after the other',
     file: 'src/distributed/cluster/decider.ts',
-    right: 'doIf(this.seat.store, [unchanged(keys.view, viewRevision)], operations)',
-    wrong: 'doIf(this.seat.store, [], operations)',
+    right: 'doIf(this.session.store, [unchanged(keys.view, viewRevision)], operations)',
+    wrong: 'doIf(this.session.store, [], operations)',
   },
   {
     name: 'a master that hands over goes on until it hears that it has',

@@ -6,7 +6,7 @@ import { Mirror } from '../../src/distributed/cluster/mirror.ts'
 import { clusterKeys } from '../../src/distributed/cluster/names.ts'
 import { successors } from '../../src/distributed/cluster/views.ts'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
-import { isAway } from '../../src/distributed/store/client/away.ts'
+import { isUnavailable } from '../../src/distributed/store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../src/distributed/store/client/client.ts'
 import type { VirtualMachine } from '../../src/lab/sim/machine.ts'
 import { delay } from '../../src/stack/base/delay.ts'
@@ -182,7 +182,7 @@ export class MemberWorld {
     // Until its program has returned, or its member has dropped out.
     for (const { name, runs } of awake)
       for (const piece of runs)
-        if (piece['seat'].lease.remainingMs > 0) {
+        if (piece['session'].lease.remainingMs > 0) {
           if (workers.has(piece.name)) this.fail(`${piece.name} at ${workers.get(piece.name)} and ${name}`)
           workers.set(piece.name, name)
         }
@@ -273,7 +273,7 @@ export class MemberWorld {
       compact: unused,
       together: unused,
       among: unused,
-      isAway,
+      isAway: isUnavailable,
     }
   }
 }

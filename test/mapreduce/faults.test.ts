@@ -1,7 +1,7 @@
 /** Jobs on simulated nodes, whose workers and masters die, hang and are cut off: the outputs are those of a sequential run, to the byte. */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { lateStore } from '../../src/distributed/store/client/late-store.ts'
+import { lazyStore } from '../../src/distributed/store/client/late-store.ts'
 import { endOfPrefix } from '../../src/distributed/store/client/text-keys.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import type { Node } from '../../src/entry/node.ts'
@@ -76,7 +76,7 @@ class JobWorld {
       if (node.member === null) return
       const place = new FaultyPlace(made!.shared, steps, node.runtime, made!.random, taskMs)
       made!.places.set(node.name, place)
-      const store = lateStore(node, { address: node.config.services.member!.store[0]! }, () => {})
+      const store = lazyStore(node, { address: node.config.services.member!.store[0]! }, () => {})
       const more = { member: node.member, store, cluster: 'shop', name: node.name, workplace: place }
       void MapReduceService.start({ host: node, ...more }).then(
         service => made!.services.set(node.name, service),
@@ -101,7 +101,7 @@ class JobWorld {
   /** @param during - called each virtual second */
   async run(spec: JobSpec, during: (second: number) => unknown = () => {}): Promise<JobState> {
     const { simulation } = this
-    const store = lateStore(simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    const store = lazyStore(simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
     let isOver = false
     const job = (async () => {
       await submitJob(store, 'shop', 'job1', spec)
@@ -217,7 +217,7 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
   it('nothing fails', async () => {
     const world = await JobWorld.open(1, words)
     load(world)
-    const store = lateStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    const store = lazyStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
     // A command of 0.5.0 leaves this key when it cancels a job.
     const leftover = sourcesKey('shop', 'gone')
     await world.simulation.world.until(store.put(leftover, ''))
@@ -319,7 +319,7 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
   it('a job whose output appears is not reported as cancelled', async () => {
     const world = await JobWorld.open(2, words)
     load(world)
-    const store = lateStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    const store = lazyStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
     const answers: unknown[] = []
     world.shared.beforePublish = async () => {
       answers.push((await cancelJob(store, 'shop', 'job1'))?.phase)
@@ -363,7 +363,7 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
   it('who watches a job hears that it was cancelled, also before anybody leads it', async () => {
     const { simulation } = await JobWorld.open(8, words)
     for (const name of NODES) await simulation.lab.killNode(name)
-    const store = lateStore(simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    const store = lazyStore(simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
     const cancelled = (async () => {
       await submitJob(store, 'shop', 'job1', { ...SPEC, files: FILES })
       const told = watchJob(store, 'shop', 'job1').next()

@@ -6,7 +6,7 @@ import { GrpcError } from '../../src/distributed/grpc/status.ts'
 import { RpcError } from '../../src/distributed/rpc/outcome.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
-import { lateStore } from '../../src/distributed/store/client/late-store.ts'
+import { lazyStore } from '../../src/distributed/store/client/late-store.ts'
 import { changePeople, peopleOf } from '../../src/distributed/store/client/people.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { PeopleChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
@@ -314,7 +314,7 @@ describe('a call that cannot have changed anything', () => {
 
   it('a client that is closed before it has reached its store', async () => {
     router = await world.start(routerConfig(1))
-    const late = lateStore(router, place(1), () => {})
+    const late = lazyStore(router, place(1), () => {})
     const put = late.put('a', '1')
     void world.delay(100).then(() => late.close())
     expect(await outcomeOf(put)).toBe('not done')

@@ -1,6 +1,6 @@
 /** A client stays with its own store, whatever comes to serve the addresses that it knows. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { isAway } from '../../src/distributed/store/client/away.ts'
+import { isUnavailable } from '../../src/distributed/store/client/away.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
@@ -87,7 +87,7 @@ it('another store at the only address: pending and later calls fail for good, un
   const before = world.nowMs
   errors.push(await failure(store.put('b', '1')))
   expect(world.nowMs - before).toBeLessThan(1_000)
-  expect(errors.map(error => [error.reason, isAway(error), error.mayHaveRun])).toEqual(
+  expect(errors.map(error => [error.reason, isUnavailable(error), error.mayHaveRun])).toEqual(
     [true, false, false, false].map(mayHaveRun => ['other-store', false, mayHaveRun]),
   )
   expect(errors[3].message).toContain(`10.0.1.2 port 7379: its id is ${other.place!.cluster}`)
@@ -179,7 +179,7 @@ it('a load that outlasts a call is a temporary failure', async () => {
   const loading = await connect(1)
   await world.until(Promise.resolve(loading.api.jump!(1_000_000_000n)))
   await world.until(loading.put(LOADING_KEY, ''))
-  expect(isAway(await failure(store.get('name')))).toBe(true)
+  expect(isUnavailable(await failure(store.get('name')))).toBe(true)
 })
 
 it('a successor is followed only when no member answers, be it slow or without a leader', async () => {
@@ -194,7 +194,7 @@ it('a successor is followed only when no member answers, be it slow or without a
   for (const name of ['n1', 'n2']) world.machine(name).isPaused = false
   expect(text((await world.until(slow))?.value)).toBe('own')
   await world.kill('n1')
-  expect(isAway(await failure(store.get('name')))).toBe(true)
+  expect(isUnavailable(await failure(store.get('name')))).toBe(true)
   await world.kill('n2')
   expect(await read(store, 'name')).toBe('restored')
 })

@@ -31,7 +31,7 @@ class List {
 }
 
 const LIST: PlainKindOptions<List> = {
-  words: { noun: 'list', eventPrefix: 'list', name: 'todo' },
+  wording: { noun: 'list', eventPrefix: 'list', name: 'todo' },
   identity: 'the list todo',
   level: () => 1,
   describe: () => ({ text: 'an item' }),

@@ -80,7 +80,7 @@ export class StoreGroup {
   async look(): Promise<void> {
     for (const [name, { coordinator, participant, sites }] of this.members) {
       if (this.unreachable.has(name)) continue
-      participant.askAgain()
+      participant.retry()
       coordinator.resendOutcomes()
       sites.resumeStalled()
     }

@@ -1,6 +1,6 @@
 /** An audit log on a virtual disk, with the means to sign requests and to verify a copy. */
 
-import { readIfThere } from '../../src/distributed/base/whole-file.ts'
+import { readIfExists } from '../../src/distributed/base/whole-file.ts'
 import { firstEntryOf } from '../../src/distributed/trust/audit/entry.ts'
 import { AuditLog, type AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
 import { RequestCheck } from '../../src/distributed/trust/audit/request-check.ts'
@@ -71,7 +71,7 @@ export class AuditMachine {
     const copy: AuditCopy = {}
     for (const name of await disk.list('/audit'))
       if (firstEntryOf(name) !== null)
-        copy[name] = (await readIfThere(disk, `/audit/${name}`, 2 ** 24))!.toString('latin1')
+        copy[name] = (await readIfExists(disk, `/audit/${name}`, 2 ** 24))!.toString('latin1')
     return copy
   }
 }

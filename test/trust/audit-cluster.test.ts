@@ -1,7 +1,7 @@
 /** The audit logs of a replicated store and of an authority, in virtual time. */
 
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { readIfThere } from '../../src/distributed/base/whole-file.ts'
+import { readIfExists } from '../../src/distributed/base/whole-file.ts'
 import { callSigners } from '../../src/distributed/rpc/call-audit.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
@@ -46,7 +46,7 @@ function start(number: number, more: object) {
 /** Verifies a node's log. @returns a line for each entry */
 async function logOf(number: number): Promise<string> {
   const name = fileNameOf(1)
-  const bytes = (await world.until(readIfThere(world.node(`n${number}`).disk, `/audit/${name}`, 2 ** 24)))!
+  const bytes = (await world.until(readIfExists(world.node(`n${number}`).disk, `/audit/${name}`, 2 ** 24)))!
   expect(verifyAudit([{ name, read: () => bytes }], { roots: ca.root.chain, isWhole: true }).fault).toBeNull()
   return [...linesIn(bytes)]
     .map(line => parseEntry(line)!.entry)

@@ -1,7 +1,7 @@
 /** The audit log of a node in virtual time. */
 
 import { expect, it } from 'vitest'
-import { readIfThere } from '../../src/distributed/base/whole-file.ts'
+import { readIfExists } from '../../src/distributed/base/whole-file.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
 import { verifyAudit } from '../../src/distributed/trust/audit/verify.ts'
@@ -42,7 +42,7 @@ it('has an entry for every key in the store, after a kill and a loss of power in
   }
   await world.until(store.close())
   const name = fileNameOf(1)
-  const bytes = (await world.until(readIfThere(world.node('n1').disk, `/audit/${name}`, 2 ** 24)))!
+  const bytes = (await world.until(readIfExists(world.node('n1').disk, `/audit/${name}`, 2 ** 24)))!
   expect(
     verifyAudit([{ name, read: () => bytes }], { roots: authority.root.chain, isWhole: true }).fault,
   ).toBeNull()

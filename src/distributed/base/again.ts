@@ -3,18 +3,18 @@ import type { TimeSource } from '../../stack/base/delay.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 
-export class Again {
+export class SerialTask {
   private readonly time: TimeSource
-  private readonly act: () => Promise<void>
+  private readonly action: () => Promise<void>
   private readonly later = new Timer(() => this.now())
   private isRunning = false
   private isAsked = false
   private isOver = false
 
-  /** @param act - must not throw */
-  constructor(time: TimeSource, act: () => Promise<void>) {
+  /** @param action - must not throw */
+  constructor(time: TimeSource, action: () => Promise<void>) {
     this.time = time
-    this.act = act
+    this.action = action
   }
 
   now(): void {
@@ -37,7 +37,7 @@ export class Again {
     while (this.isAsked && !this.isOver) {
       this.isAsked = false
       this.time.timers.cancel(this.later)
-      await this.act()
+      await this.action()
     }
     this.isRunning = false
   }

@@ -25,7 +25,7 @@ export async function readWhole(disk: Disk, path: string, bytesMax = Infinity): 
 }
 
 /** As {@link readWhole}. @returns null if there is no such file */
-export const readIfThere = (disk: Disk, path: string, bytesMax: number): Promise<Buffer | null> =>
+export const readIfExists = (disk: Disk, path: string, bytesMax: number): Promise<Buffer | null> =>
   readWhole(disk, path, bytesMax).then(bytes => Buffer.from(bytes.buffer, 0, bytes.length), unlessMissing)
 
 /**

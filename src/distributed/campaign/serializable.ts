@@ -80,10 +80,10 @@ function disorderWithin(txn: Txn): Disorder | null {
     const early = appendsTo(key, steps.slice(at)).filter(element => read.includes(element))
     const endsWithOwn = earlier.every((element, i) => element === read[read.length - earlier.length + i])
     if (endsWithOwn && early.length === 0) continue
-    const what = endsWithOwn
+    const label = endsWithOwn
       ? `reads ${early[0]} before it appends it`
       : `reads [${read}], which does not end with its own appends [${earlier}]`
-    return { text: `${key}: ${JSON.stringify(steps)} ${what}`, transactions: [txn.operation] }
+    return { text: `${key}: ${JSON.stringify(steps)} ${label}`, transactions: [txn.operation] }
   }
   return null
 }
@@ -138,8 +138,8 @@ function listOf(key: string, txns: readonly Txn[]): List | Disorder {
 const unread = ({ elements, writers }: List, done: ReadonlySet<Txn>): Txn[] =>
   [...writers].flatMap(([element, txn]) => (done.has(txn) && !elements.includes(element) ? [txn] : []))
 
-function join(from: Txn | undefined, to: Txn | undefined, why: string): void {
-  if (from !== undefined && to !== undefined && from !== to && !from.after.has(to)) from.after.set(to, why)
+function join(from: Txn | undefined, to: Txn | undefined, reason: string): void {
+  if (from !== undefined && to !== undefined && from !== to && !from.after.has(to)) from.after.set(to, reason)
 }
 
 function joinAppends(list: List, done: ReadonlySet<Txn>): void {
@@ -187,8 +187,8 @@ function shortestCircle(txns: readonly Txn[]): Disorder | null {
   }
   if (shortest === null) return null
   const reported = shortest.map((txn, at) => {
-    const why = txn.after.get(shortest[(at + 1) % shortest.length]!)
-    return `${JSON.stringify(stepsOf(txn))} ${why}`
+    const reason = txn.after.get(shortest[(at + 1) % shortest.length]!)
+    return `${JSON.stringify(stepsOf(txn))} ${reason}`
   })
   return {
     text: `no order: ${reported.join(' ')} the first`,

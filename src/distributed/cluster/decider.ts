@@ -5,7 +5,7 @@
 
 import { rethrow } from '../../stack/base/rethrow.ts'
 import { between, type Instant } from '../../stack/base/time.ts'
-import { Again } from '../base/again.ts'
+import { SerialTask } from '../base/again.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
@@ -14,7 +14,7 @@ import type { AssignmentRule } from './assign.ts'
 import type { Cluster } from './cluster.ts'
 import { assignmentMark, proposalMark } from './marks.ts'
 import { dropsXdr, pieceXdr, type View, viewXdr } from './member-types.ts'
-import type { MemberSeat } from './seat.ts'
+import type { MemberSession } from './seat.ts'
 import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
 import { delegated, hasMaster, nextView, successors } from './views.ts'
 import { changesOfWork, type PieceChange } from './work.ts'
@@ -36,42 +36,42 @@ export interface DeciderOptions {
 
 export class Decider {
   private readonly options: DeciderOptions
-  private readonly seat: MemberSeat
-  private readonly again: Again
-  private readonly counting: Again
+  private readonly session: MemberSession
+  private readonly task: SerialTask
+  private readonly counting: SerialTask
   /** When the master's position became vacant. Null while there is a master. */
   private vacantSince: Instant | null = null
   /** Revision of the view at which this member resigned as master. */
   private resignedAt = -1n
 
-  constructor(options: DeciderOptions, seat: MemberSeat) {
+  constructor(options: DeciderOptions, session: MemberSession) {
     this.options = options
-    this.seat = seat
-    this.again = new Again(options.time, () => this.decide())
-    this.counting = new Again(options.time, () => this.countDrops().catch(() => {}))
+    this.session = session
+    this.task = new SerialTask(options.time, () => this.decide())
+    this.counting = new SerialTask(options.time, () => this.countDrops().catch(() => {}))
   }
 
   /** Re-evaluates after a change. */
   reconcile(): void {
-    this.again.now()
+    this.task.now()
   }
 
   end(): void {
-    this.again.end()
+    this.task.end()
     this.counting.end()
   }
 
   /** Whether this member may act as master now. */
   get isMaster(): boolean {
     const { view, viewRevision } = this.options.cluster
-    const isNamed = view?.master === this.seat.incarnation && viewRevision !== this.resignedAt
-    return isNamed && this.seat.lease.remainingMs > 0
+    const isNamed = view?.master === this.session.incarnation && viewRevision !== this.resignedAt
+    return isNamed && this.session.lease.remainingMs > 0
   }
 
   private async decide(): Promise<void> {
     const { cluster, heartbeatMs } = this.options
-    const { incarnation } = this.seat
-    if (this.seat.signal.aborted || cluster.find(incarnation) === null) return
+    const { incarnation } = this.session
+    if (this.session.signal.aborted || cluster.find(incarnation) === null) return
     const isMaster = this.isTurn()
     const next = isMaster ? this.nextView() : null
     const view = next ?? cluster.view
@@ -79,7 +79,7 @@ export class Decider {
     const changes = this.changesOfWork(view)
     if (next !== null || changes.length > 0) {
       // Whether or not the write succeeds, check again after a heartbeat, unless a change arrives first.
-      this.again.in(heartbeatMs)
+      this.task.in(heartbeatMs)
       await this.write(next, changes).catch(() => {})
     }
     if (isMaster) this.counting.now()
@@ -89,17 +89,17 @@ export class Decider {
   private changesOfWork(view: View): PieceChange[] {
     const { cluster, rule, heartbeatMs } = this.options
     try {
-      return changesOfWork(cluster, view, this.seat.incarnation, rule)
+      return changesOfWork(cluster, view, this.session.incarnation, rule)
     } catch (error) {
       rethrow(error)
-      this.again.in(heartbeatMs)
+      this.task.in(heartbeatMs)
       return []
     }
   }
 
   private nextView(): View | null {
     const { cluster } = this.options
-    const next = nextView(cluster, this.seat.incarnation)
+    const next = nextView(cluster, this.session.incarnation)
     const { view, viewRevision } = cluster
     // Our resignation may still commit, although we no longer want to resign. Write a competing view: only one of the
     // two writes can win.
@@ -114,14 +114,14 @@ export class Decider {
     const { cluster, time, heartbeatMs } = this.options
     if (hasMaster(cluster)) {
       this.vacantSince = null
-      return cluster.view!.master === this.seat.incarnation
+      return cluster.view!.master === this.session.incarnation
     }
     const now = time.clock.now()
     this.vacantSince ??= now
-    const turn = successors(cluster).findIndex(({ incarnation }) => incarnation === this.seat.incarnation)
+    const turn = successors(cluster).findIndex(({ incarnation }) => incarnation === this.session.incarnation)
     if (turn < 0) return false
     const leftMs = Math.min(turn, TURNS_MAX) * heartbeatMs - between(this.vacantSince, now) / 1_000
-    if (leftMs > 0) this.again.in(leftMs)
+    if (leftMs > 0) this.task.in(leftMs)
     return leftMs <= 0
   }
 
@@ -129,7 +129,7 @@ export class Decider {
   private async write(next: View | null, changes: readonly PieceChange[]): Promise<boolean> {
     const { cluster, xdr } = this.options
     const { keys, view, viewRevision } = cluster
-    const { incarnation } = this.seat
+    const { incarnation } = this.session
     const operations: Operation[] = changes.map(({ before, now }) => {
       const key = keys.work(`${before.group}/${before.name}`)
       const change = now === null ? remove(key) : put(key, xdr.encode(pieceXdr, now))
@@ -143,7 +143,7 @@ export class Decider {
     if (next !== null) watcher?.mark(proposalMark(cluster, next, incarnation))
     if (watcher != null)
       for (const change of changes) watcher.mark(assignmentMark(cluster, change, (next ?? view)!))
-    const { result } = await doIf(this.seat.store, [unchanged(keys.view, viewRevision)], operations)
+    const { result } = await doIf(this.session.store, [unchanged(keys.view, viewRevision)], operations)
     return result.succeeded
   }
 
@@ -157,7 +157,7 @@ export class Decider {
       const key = cluster.keys.drops(name)
       const drops = { count: (before?.count ?? 0) + 1, last: incarnation }
       await doIf(
-        this.seat.store,
+        this.session.store,
         [unchanged(key, before?.revision ?? 0n)],
         [put(key, xdr.encode(dropsXdr, drops), lease)],
       )

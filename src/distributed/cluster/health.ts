@@ -29,7 +29,7 @@ export const UNKNOWN: Latency = { meanUs: 0, lastUs: 0, reportedUs: 0, apart: 0 
  * latency has doubled or halved.
  */
 export function measured(
-  { meanUs, lastUs, reportedUs, apart }: Latency,
+  { meanUs, lastUs, reportedUs, apart: outliers }: Latency,
   us: number,
   heartbeatMs: number,
 ): Latency {
@@ -37,7 +37,7 @@ export function measured(
   const noiseUs = heartbeatMs * 1_000 * NOISE_SHARE
   const times = Math.max(mean, noiseUs) / Math.max(reportedUs, noiseUs)
   const next =
-    reportedUs === 0 || times >= 2 ? Math.max(apart, 0) + 1 : times <= 0.5 ? Math.min(apart, 0) - 1 : 0
+    reportedUs === 0 || times >= 2 ? Math.max(outliers, 0) + 1 : times <= 0.5 ? Math.min(outliers, 0) - 1 : 0
   if (next < WORSE_AFTER && next > -BETTER_AFTER) return { meanUs: mean, lastUs: us, reportedUs, apart: next }
   // The mean still lags behind a sudden rise, and a figure that is less than half too low would never be corrected.
   const present = Math.max(mean, Math.min(us, lastUs))

@@ -16,8 +16,8 @@ export function proposalMark(cluster: Cluster, next: View, writer: bigint): Mark
   )
   const former = view?.members.find(({ incarnation }) => incarnation === view.master)
   const isVacant = former !== undefined && former.incarnation !== writer
-  const why = isVacant ? `finds that the master ${former.name} no longer renews its lease, and ` : ''
-  const text = `${why}proposes view ${next.number}: ${names.join(', ')}`
+  const reason = isVacant ? `finds that the master ${former.name} no longer renews its lease, and ` : ''
+  const text = `${reason}proposes view ${next.number}: ${names.join(', ')}`
   // The store's mark for the end of a member's lease has this key too.
   const gone = isVacant ? former : view?.members.find(({ name }) => !cluster.present.has(name))
   return {
@@ -36,8 +36,8 @@ export function viewRoleMark(cluster: Cluster, view: View, role: 'master' | 'mem
   return { kind, text, because: [viewName(cluster, view)], role: [PART, role] } as const
 }
 
-export const outMark = (why: string) =>
-  ({ kind: 'member', text: `is out of its cluster: ${why}`, role: [PART, null] }) as const
+export const outMark = (reason: string) =>
+  ({ kind: 'member', text: `is out of its cluster: ${reason}`, role: [PART, null] }) as const
 
 export function assignmentMark(cluster: Cluster, { before, now }: PieceChange, view: View): Mark {
   const key = `${before.group}/${before.name}`

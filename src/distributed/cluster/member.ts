@@ -19,7 +19,7 @@ import { Mirror } from './mirror.ts'
 import { checkName, checkPieceName, clusterKeys } from './names.ts'
 import { Piece } from './piece.ts'
 import { addPieces, removePieces } from './pieces.ts'
-import { MemberSeat, TTL_HEARTBEATS } from './seat.ts'
+import { MemberSession, TTL_HEARTBEATS } from './seat.ts'
 import { hasMaster } from './views.ts'
 import { type PieceRun, PieceWorker, type Program } from './worker.ts'
 
@@ -60,7 +60,7 @@ function pieceKeys(group: string, names: readonly string[]): string[] {
 }
 
 interface MemberParts {
-  readonly seat: MemberSeat
+  readonly seat: MemberSession
   readonly decider: Decider
   readonly worker: PieceWorker
 }
@@ -193,7 +193,7 @@ export class Member {
     this.seat().lease.check()
   }
 
-  private seat(): MemberSeat {
+  private seat(): MemberSession {
     if (this.parts !== null) return this.parts.seat
     throw new StackError('ERR_NOT_CONNECTED', `${this.name} is not a member now`, {
       hint: 'it joins by itself as soon as the store answers; onView reports when',
@@ -243,16 +243,16 @@ export class Member {
    * @throws StackError `ERR_NOT_CONNECTED` or `ERR_TIMED_OUT` if the member has dropped out; any error of `program`
    */
   async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
-    const seat = this.seat()
-    seat.lease.check()
-    const act = new Piece(seat, '', name, seat.incarnation)
-    const stop = (): void => act.stop(seat.signal.reason)
-    seat.signal.addEventListener('abort', stop, { once: true })
+    const session = this.seat()
+    session.lease.check()
+    const act = new Piece(session, '', name, session.incarnation)
+    const stop = (): void => act.stop(session.signal.reason)
+    session.signal.addEventListener('abort', stop, { once: true })
     this.acts.add(act)
     try {
       return await program(act)
     } finally {
-      seat.signal.removeEventListener('abort', stop)
+      session.signal.removeEventListener('abort', stop)
       this.acts.delete(act)
       this.change?.()
     }
@@ -359,32 +359,32 @@ export class Member {
   /** Joins the cluster, and rejoins whenever this member drops out. */
   private async live(): Promise<void> {
     while (this.leaving === null) {
-      const seat = await this.sit().catch(() => null)
-      if (seat === null) {
+      const session = await this.sit().catch(() => null)
+      if (session === null) {
         await this.changed()
         continue
       }
-      if (this.leaving !== null) return void (await seat.release().catch(() => {}))
-      const { decider, worker } = (this.parts = this.partsOf(seat))
+      if (this.leaving !== null) return void (await session.release().catch(() => {}))
+      const { decider, worker } = (this.parts = this.partsOf(session))
       // Publish again if `work()` was called while this member was still joining.
-      if (seat.presence.serves !== this.serves) void seat.publish({ serves: this.serves }).catch(() => {})
+      if (session.presence.serves !== this.serves) void session.publish({ serves: this.serves }).catch(() => {})
       this.reconcile()
-      await anyAborted(seat.signal)
+      await anyAborted(session.signal)
       decider.end()
       this.parts = this.role = null
       this.time.markRole?.(
-        outMark(this.leaving === null ? (seat.signal.reason as Error).message : 'it leaves'),
+        outMark(this.leaving === null ? (session.signal.reason as Error).message : 'it leaves'),
       )
       if (this.leaving !== null) return
-      this.event('warn', 'member.out', `${this.name} dropped out: ${(seat.signal.reason as Error).message}`)
+      this.event('warn', 'member.out', `${this.name} dropped out: ${(session.signal.reason as Error).message}`)
       // Release the lease once our programs have returned, so that other members need not wait for it to expire.
       while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
         await this.changed()
-      await seat.release().catch(() => {})
+      await session.release().catch(() => {})
     }
   }
 
-  private async sit(): Promise<MemberSeat | null> {
+  private async sit(): Promise<MemberSession | null> {
     if (!this.mirror.isKnown || this.cluster.present.has(this.name)) return null
     const { store, time, cluster, xdr, name, heartbeatMs } = this
     const { address = '' } = this.options
@@ -395,13 +395,13 @@ export class Member {
       isLeaving: false,
       serves: [...this.serves.values()],
     }
-    return MemberSeat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
+    return MemberSession.take({ store, time, keys: cluster.keys, xdr, name }, presence)
   }
 
-  private partsOf(seat: MemberSeat): MemberParts {
+  private partsOf(session: MemberSession): MemberParts {
     const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
     const common = { cluster, store, time, xdr, heartbeatMs }
-    const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
+    const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, session)
     const worker = new PieceWorker(
       {
         ...common,
@@ -415,9 +415,9 @@ export class Member {
             `${group}/${name}: ${(error as Error)?.message ?? error}`,
           ),
       },
-      seat,
+      session,
     )
-    return { seat, decider, worker }
+    return { seat: session, decider, worker }
   }
 
   /** Resolves when the cluster has changed, or a heartbeat later. */
@@ -440,18 +440,18 @@ export class Member {
     this.mirror.end()
   }
 
-  private async giveUp({ seat, worker }: MemberParts): Promise<void> {
-    await seat.publish({ isLeaving: true })
+  private async giveUp({ seat: session, worker }: MemberParts): Promise<void> {
+    await session.publish({ isLeaving: true })
     const hasOthers = (): boolean =>
       [...this.cluster.present.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
     const hasWork = (): boolean =>
-      [...this.cluster.pieces.values()].some(({ owner }) => owner === seat.incarnation)
-    while (!seat.signal.aborted && hasWork() && hasOthers()) await this.changed()
+      [...this.cluster.pieces.values()].some(({ owner }) => owner === session.incarnation)
+    while (!session.signal.aborted && hasWork() && hasOthers()) await this.changed()
     // Work that no other member took over stops here.
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} leaves its cluster`)
     worker.close(reason)
     for (const act of this.acts) act.stop(reason)
     while (worker.isBusy || this.acts.size > 0) await this.changed()
-    await seat.release()
+    await session.release()
   }
 }

@@ -42,10 +42,10 @@ export function clusterKeys(cluster: string): ClusterKeys {
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function checkName(name: unknown, what: string): asserts name is string {
-  check(name, what, NAME_BYTES)
+export function checkName(name: unknown, noun: string): asserts name is string {
+  check(name, noun, NAME_BYTES)
   if (name.includes('/'))
-    throw new StackError('ERR_BAD_ARGUMENT', `the name of a ${what} has no slash, and "${name}" has one`)
+    throw new StackError('ERR_BAD_ARGUMENT', `the name of a ${noun} has no slash, and "${name}" has one`)
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
@@ -53,7 +53,7 @@ export function checkPieceName(name: unknown): asserts name is string {
   check(name, 'piece of work', PIECE_NAME_BYTES)
 }
 
-function check(name: unknown, what: string, most: number): asserts name is string {
-  if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > most)
-    throw new StackError('ERR_BAD_ARGUMENT', `a ${what} needs a name of 1 to ${most} bytes`)
+function check(name: unknown, noun: string, max: number): asserts name is string {
+  if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > max)
+    throw new StackError('ERR_BAD_ARGUMENT', `a ${noun} needs a name of 1 to ${max} bytes`)
 }

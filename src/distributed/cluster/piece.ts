@@ -1,7 +1,7 @@
 /** A piece of work, as seen by the member that does it. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import type { MemberSeat } from './seat.ts'
+import type { MemberSession } from './seat.ts'
 
 /**
  * A unit of work that the cluster has assigned to this member. A member's `work` method passes it to your function.
@@ -23,20 +23,20 @@ export class Piece {
   readonly number: bigint
   /** Changes through this client are refused once the piece has moved or is removed, or this member has dropped out. */
   readonly store: StoreClient
-  private readonly seat: MemberSeat
+  private readonly session: MemberSession
   private readonly controller = new AbortController()
   /** Whether the work is complete, not merely stopped. */
   isFinished = false
 
   /** @internal */
   constructor(
-    seat: MemberSeat,
+    session: MemberSession,
     group: string,
     name: string,
     number: bigint,
-    store: StoreClient = seat.store,
+    store: StoreClient = session.store,
   ) {
-    this.seat = seat
+    this.session = session
     this.group = group
     this.name = name
     this.number = number
@@ -53,7 +53,7 @@ export class Piece {
 
   /** Time in ms that this member may keep working if the store does not answer. 0 if it must stop. */
   get remainingMs(): number {
-    return this.signal.aborted ? 0 : this.seat.lease.remainingMs
+    return this.signal.aborted ? 0 : this.session.lease.remainingMs
   }
 
   /**
@@ -62,7 +62,7 @@ export class Piece {
    * @throws StackError `ERR_TIMED_OUT`, `ERR_CONFLICT`
    */
   check(): void {
-    this.seat.lease.check()
+    this.session.lease.check()
     this.signal.throwIfAborted()
   }
 

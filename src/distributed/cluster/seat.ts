@@ -21,7 +21,7 @@ const PULSE_HEARTBEATS = 3
 /** Missed heartbeats until a member drops out. */
 export const TTL_HEARTBEATS = 9
 
-export interface SeatOptions {
+export interface MemberSessionOptions {
   readonly store: StoreClient
   readonly time: LeaseTime
   readonly keys: ClusterKeys
@@ -29,13 +29,13 @@ export interface SeatOptions {
   readonly name: string
 }
 
-export class MemberSeat {
+export class MemberSession {
   /** Larger for members that join later. */
   readonly incarnation: bigint
   readonly lease: RenewedLease
   /** Changes through this client are refused once this incarnation has dropped out. */
   readonly store: StoreClient
-  private readonly options: SeatOptions
+  private readonly options: MemberSessionOptions
   /** The presence that this member last reported. */
   presence: Presence
   /** Whether the latest attempt to publish {@link presence} has failed. The next heartbeat tries again. */
@@ -43,7 +43,7 @@ export class MemberSeat {
   private latency: Latency = UNKNOWN
   private publishing: Promise<unknown> = Promise.resolve()
 
-  private constructor(options: SeatOptions, lease: RenewedLease, incarnation: bigint, presence: Presence) {
+  private constructor(options: MemberSessionOptions, lease: RenewedLease, incarnation: bigint, presence: Presence) {
     this.options = options
     this.lease = lease
     this.incarnation = incarnation
@@ -55,7 +55,7 @@ export class MemberSeat {
   }
 
   /** @returns null if the name is taken @throws StackError if the store does not answer */
-  static async take(options: SeatOptions, presence: Presence): Promise<MemberSeat | null> {
+  static async take(options: MemberSessionOptions, presence: Presence): Promise<MemberSession | null> {
     const { store, time, keys, xdr, name } = options
     const askedAt = time.clock.now()
     const grant = await store.grant({ ttlMs: presence.heartbeatMs * TTL_HEARTBEATS, savepoint: false })
@@ -65,9 +65,9 @@ export class MemberSeat {
       const written = put(key, xdr.encode(presenceXdr, presence), grant.lease)
       const { revision, result } = await doIf(store.under(grant), [unchanged(key, 0n)], [written])
       if (result.succeeded) {
-        const seat = new MemberSeat(options, lease, revision, presence)
-        void seat.beat()
-        return seat
+        const session = new MemberSession(options, lease, revision, presence)
+        void session.beat()
+        return session
       }
       // A key that was overwritten without its lease would block the name forever.
       await doIf(store, [unleased(key)], [remove(key)])

@@ -39,9 +39,9 @@ export function nextView(cluster: Cluster, self: bigint): View | null {
   const { view } = cluster
   const members = admitted(cluster)
   const master = hasMaster(cluster) ? masterAfter(cluster, cluster.find(view!.master)!) : self
-  const isThere = (delegate: Delegate): boolean =>
+  const exists = (delegate: Delegate): boolean =>
     members.some(({ incarnation }) => incarnation === delegate.member)
-  const delegates = (view?.delegates ?? []).filter(isThere)
+  const delegates = (view?.delegates ?? []).filter(exists)
   const seats = members.map(({ name, address, incarnation }) => ({ name, address, incarnation }))
   const isSame = view !== null && view.master === master && isSameSeats(view.members, seats)
   return isSame && !cluster.isViewOverwritten

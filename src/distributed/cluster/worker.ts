@@ -2,7 +2,7 @@
 
 import { backoff, delay } from '../../stack/base/delay.ts'
 import { followsFromAbort } from '../../stack/base/rethrow.ts'
-import { Again } from '../base/again.ts'
+import { SerialTask } from '../base/again.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
@@ -11,7 +11,7 @@ import type { Cluster, KnownPiece } from './cluster.ts'
 import { startMark } from './marks.ts'
 import { pieceXdr } from './member-types.ts'
 import { Piece } from './piece.ts'
-import type { MemberSeat } from './seat.ts'
+import type { MemberSession } from './seat.ts'
 import { doIf, ifUnchanged, put, remove, valueBetween } from './steps.ts'
 
 /** Works on one piece. It should return when `piece.signal` is aborted. */
@@ -36,7 +36,7 @@ export interface WorkerContext {
 
 export interface PieceRun {
   readonly piece: Piece
-  readonly seat: MemberSeat
+  readonly seat: MemberSession
   /** Its program has returned. */
   hasStopped: boolean
 }
@@ -48,33 +48,33 @@ const OWNER_AND_NUMBER_BYTES = 16
 
 export class PieceWorker {
   private readonly context: WorkerContext
-  private readonly seat: MemberSeat
-  private readonly releases: Again
+  private readonly session: MemberSession
+  private readonly releases: SerialTask
   private isClosed = false
 
-  constructor(context: WorkerContext, seat: MemberSeat) {
+  constructor(context: WorkerContext, session: MemberSession) {
     this.context = context
-    this.seat = seat
-    this.releases = new Again(context.time, () => this.release())
-    seat.signal.addEventListener('abort', () => this.close(seat.signal.reason), { once: true })
+    this.session = session
+    this.releases = new SerialTask(context.time, () => this.release())
+    session.signal.addEventListener('abort', () => this.close(session.signal.reason), { once: true })
   }
 
   /** Starts and stops pieces after a change. */
   reconcile(): void {
     const { cluster, running } = this.context
     // Check the lease directly: after a stall, it may have expired before the member was notified.
-    if (this.isClosed || this.seat.lease.remainingMs === 0) return
+    if (this.isClosed || this.session.lease.remainingMs === 0) return
     for (const [key, piece] of cluster.pieces) {
-      if (piece.owner !== this.seat.incarnation) continue
+      if (piece.owner !== this.session.incarnation) continue
       // Dropping out makes the master assign the piece again.
       if (piece.isStale) {
-        this.seat.lease.lose()
+        this.session.lease.lose()
         return
       }
       if (piece.next === 0n && !piece.isOver) this.begin(key, piece)
     }
     for (const [key, run] of running) {
-      if (run.seat === this.seat && !this.isOurs(key)) run.piece.stop()
+      if (run.seat === this.session && !this.isOurs(key)) run.piece.stop()
       if (run.hasStopped && cluster.pieces.get(key)?.owner !== run.seat.incarnation) running.delete(key)
     }
     this.releases.now()
@@ -83,7 +83,7 @@ export class PieceWorker {
   /** Whether this member should keep working on a piece. */
   private isOurs(key: string): boolean {
     const piece = this.context.cluster.pieces.get(key)
-    return piece?.owner === this.seat.incarnation && piece.next === 0n && !piece.isOver
+    return piece?.owner === this.session.incarnation && piece.next === 0n && !piece.isOver
   }
 
   private begin(key: string, { group, name, number }: KnownPiece): void {
@@ -91,13 +91,13 @@ export class PieceWorker {
     const before = running.get(key)
     if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
     // A finished piece is about to be removed, so do not restart it.
-    if (before?.seat === this.seat && before.piece.isFinished) return
+    if (before?.seat === this.session && before.piece.isFinished) return
     const program = programs.get(group)
     if (program === undefined) return
     const store = this.storeOf(key, number, () => run.hasStopped && run.piece.signal.aborted)
     const run: PieceRun = {
-      piece: new Piece(this.seat, group, name, number, store),
-      seat: this.seat,
+      piece: new Piece(this.session, group, name, number, store),
+      seat: this.session,
       hasStopped: false,
     }
     running.set(key, run)
@@ -117,7 +117,7 @@ export class PieceWorker {
   /** Returns a client that may write for as long as the piece has this owner and number, also while it is stopping. */
   private storeOf(key: string, number: bigint, hasEnded: () => boolean): StoreClient {
     const { cluster, xdr } = this.context
-    const { store, lease, incarnation: owner } = this.seat
+    const { store, lease, incarnation: owner } = this.session
     // A stored piece begins with its owner and number, so these two values enclose it whatever the rest is.
     const first = (of: bigint): Uint8Array =>
       xdr.encode(pieceXdr, { owner, number: of, next: 0n, isOver: false }).slice(0, OWNER_AND_NUMBER_BYTES)
@@ -144,13 +144,13 @@ export class PieceWorker {
   close(reason: unknown): void {
     this.isClosed = true
     this.releases.end()
-    for (const { piece, seat } of this.context.running.values()) if (seat === this.seat) piece.stop(reason)
+    for (const { piece, seat: session } of this.context.running.values()) if (session === this.session) piece.stop(reason)
   }
 
   /** Whether any program is still running. */
   get isBusy(): boolean {
     return [...this.context.running.values()].some(
-      ({ seat, hasStopped }) => seat === this.seat && !hasStopped,
+      ({ seat: session, hasStopped }) => session === this.session && !hasStopped,
     )
   }
 
@@ -159,19 +159,19 @@ export class PieceWorker {
     const { cluster, running, xdr, heartbeatMs } = this.context
     const operations: Operation[] = []
     for (const [key, piece] of cluster.pieces) {
-      if (piece.owner !== this.seat.incarnation) continue
+      if (piece.owner !== this.session.incarnation) continue
       const run = running.get(key)
       if (run !== undefined && !run.hasStopped) continue
       const location = cluster.keys.work(key)
-      const isFinished = run?.seat === this.seat && run.piece.isFinished
+      const isFinished = run?.seat === this.session && run.piece.isFinished
       if (piece.isOver || isFinished) operations.push(ifUnchanged(location, piece.revision, remove(location)))
       else if (piece.next !== 0n) {
         const now = { owner: piece.next, number: cluster.revision, next: 0n, isOver: false }
         operations.push(ifUnchanged(location, piece.revision, put(location, xdr.encode(pieceXdr, now))))
       }
     }
-    if (operations.length === 0 || this.seat.signal.aborted) return
+    if (operations.length === 0 || this.session.signal.aborted) return
     this.releases.in(heartbeatMs)
-    await doIf(this.seat.store, [], operations).catch(() => {})
+    await doIf(this.session.store, [], operations).catch(() => {})
   }
 }

@@ -79,10 +79,10 @@ export class HeaderDecoder {
 
   /** Reads an integer (§5.1). @param bits - size of its prefix in the first byte */
   private number(bits: number): number {
-    const most = (1 << bits) - 1
+    const max = (1 << bits) - 1
     faultIf(this.at >= this.block.length, 'COMPRESSION_ERROR', 'a header is cut off')
-    let value = this.block[this.at++]! & most
-    if (value < most) return value
+    let value = this.block[this.at++]! & max
+    if (value < max) return value
     for (let i = 0; i < NUMBER_BYTES; i++) {
       const byte = this.block[this.at++]
       faultIf(byte === undefined, 'COMPRESSION_ERROR', 'a header is cut off')

@@ -34,13 +34,13 @@ function putText(bytes: number[], text: string): void {
 }
 
 function putNumber(bytes: number[], first: number, bits: number, value: number): void {
-  const most = (1 << bits) - 1
-  if (value < most) {
+  const max = (1 << bits) - 1
+  if (value < max) {
     bytes.push(first | value)
     return
   }
-  bytes.push(first | most)
-  let rest = value - most
+  bytes.push(first | max)
+  let rest = value - max
   for (; rest >= 0x80; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80)
   bytes.push(rest)
 }

@@ -85,10 +85,10 @@ export class Sender {
     // Guard against reentry: a stream that is notified that it may continue can call back here at once.
     if (this.isPumping) return
     this.isPumping = true
-    for (let goesOn = true; goesOn;) {
-      goesOn = false
+    for (let continues = true; continues;) {
+      continues = false
       for (const stream of this.ready)
-        if (this.output.size < OUTPUT_BYTES && this.sendChunk(stream)) goesOn = true
+        if (this.output.size < OUTPUT_BYTES && this.sendChunk(stream)) continues = true
     }
     this.isPumping = false
   }

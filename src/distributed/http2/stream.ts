@@ -89,10 +89,10 @@ export class Http2Stream {
     return this.waiting.length > 0
   }
 
-  /** For the connection: dequeues up to `most` bytes. */
-  takeChunk(most: number): { readonly bytes: Uint8Array; readonly isEnd: boolean } {
+  /** For the connection: dequeues up to `max` bytes. */
+  takeChunk(max: number): { readonly bytes: Uint8Array; readonly isEnd: boolean } {
     const first = this.waiting[0]!
-    const end = Math.min(first.length, this.sentOfFirst + most)
+    const end = Math.min(first.length, this.sentOfFirst + max)
     const bytes =
       this.sentOfFirst === 0 && end === first.length ? first : first.subarray(this.sentOfFirst, end)
     this.waitingBytes -= bytes.length

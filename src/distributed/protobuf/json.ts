@@ -117,14 +117,14 @@ function partOf(field: NamedField, given: unknown): unknown {
 }
 
 /** Parses a 64-bit integer from a number or a string. JSON numbers have only 53 bits in many languages. */
-function longOf({ kind }: NamedField, given: unknown, least: bigint, end: bigint): bigint {
+function longOf({ kind }: NamedField, given: unknown, min: bigint, end: bigint): bigint {
   if (typeof given !== 'number' && typeof given !== 'string') throw wrong(given, GO_TYPES[kind])
   const text = String(given)
   const isNumber = /^-?\d{1,20}$/.test(text)
   if (!isNumber && typeof given === 'string')
     throw new JsonFault(`invalid character ${JSON.stringify(text[0] ?? '')} looking for beginning of value`)
   const number = isNumber ? BigInt(text) : end
-  if (number < least || number >= end)
+  if (number < min || number >= end)
     throw new JsonFault(`json: cannot unmarshal number ${text} into Go value of type ${GO_TYPES[kind]}`)
   return number
 }

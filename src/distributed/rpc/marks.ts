@@ -67,12 +67,12 @@ export function markEnded(
     return
   }
   const isLate = error.code === 'ERR_TIMED_OUT'
-  const why = error.status ?? (isLate ? 'no answer came in time' : error.code)
+  const reason = error.status ?? (isLate ? 'no answer came in time' : error.code)
   const effect = { answered: '', refused: ', and it has not run', unknown: ', and it may have run' }[
     error.outcome
   ]
   markStep(watcher, procedure, xid, {
-    text: call => `fails to call ${call}: ${why}${effect}`,
+    text: call => `fails to call ${call}: ${reason}${effect}`,
     after: transmissions > 0 ? 'call' : undefined,
     misses: isLate && peer.includes(':') ? peerAddress(peer) : undefined,
   })

@@ -231,8 +231,8 @@ describe('rpc/auth: RFC 5531 appendix A, AUTH_SYS', () => {
     const largest = { ...SYS, machineName: 'é'.repeat(127), gids: Array.from({ length: 16 }, (_, at) => at) }
     expect(sysAuth(largest).body.length).toBeLessThanOrEqual(400)
     expect(readSysAuth(sysAuth(largest).body)).toEqual(largest)
-    const least = { stamp: 0, machineName: '', uid: 0, gid: 0, gids: [] }
-    expect(readSysAuth(sysAuth(least).body)).toEqual(least)
+    const min = { stamp: 0, machineName: '', uid: 0, gid: 0, gids: [] }
+    expect(readSysAuth(sysAuth(min).body)).toEqual(min)
   })
 
   it('takes a name that is not UTF-8', () => {

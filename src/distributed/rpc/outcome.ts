@@ -93,7 +93,7 @@ export class RpcError extends StackError {
 
 const AGAIN = 'it did not run: you may call again'
 const NOBODY = 'it did not run, because nothing listens there: check address and port, or start the server'
-const MEND = 'nothing was sent: correct what the message names'
+const FIX_HINT = 'nothing was sent: correct what the message names'
 const MISFIT = 'nothing was sent: the argument does not match the interface file'
 const ASK =
   'it may have run: ask the server for the state before calling again, mark the procedure @idempotent, or connect with atMostOnce and a longer timeoutMs'
@@ -147,7 +147,7 @@ export function unknownOutcome(
 
 function hintOf(code: ErrorCode, cause: unknown): string {
   if (cause instanceof XdrError && cause.code === 'ERR_BAD_ARGUMENT') return MISFIT
-  if (code === 'ERR_BAD_ARGUMENT' || code === 'ERR_BAD_ADDRESS') return MEND
+  if (code === 'ERR_BAD_ARGUMENT' || code === 'ERR_BAD_ADDRESS') return FIX_HINT
   return cause instanceof StackError && cause.code === 'ERR_CONN_REFUSED' ? NOBODY : AGAIN
 }
 
@@ -242,8 +242,8 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
 
 /** Returns the error for a call that ran but whose result cannot be decoded. @param cause - the decoder's error */
 export function undecodable(procedure: string, cause: unknown): RpcError {
-  const why = cause instanceof Error ? cause.message : String(cause)
-  return make('answered', 'ERR_PROTOCOL', procedure, `the results cannot be decoded: ${why}`, {
+  const reason = cause instanceof Error ? cause.message : String(cause)
+  return make('answered', 'ERR_PROTOCOL', procedure, `the results cannot be decoded: ${reason}`, {
     status: 'SUCCESS',
     fault: cause instanceof XdrError ? cause.fault : null,
     hint: 'the call succeeded, but its results are lost: compare the interface files',

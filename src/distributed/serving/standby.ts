@@ -129,8 +129,8 @@ export class Standby {
 
   private afterCheck(): void {
     try {
-      const why = this.options.afterCheck()
-      if (why !== null) this.turn.abort(why)
+      const reason = this.options.afterCheck()
+      if (reason !== null) this.turn.abort(reason)
     } catch (error) {
       this.turn.abort((error as Error).message)
     }

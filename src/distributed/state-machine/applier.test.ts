@@ -140,8 +140,8 @@ describe('a command', () => {
     expect(group.faults).toEqual([undefined, undefined, undefined])
   })
 
-  const failing = (act: () => unknown): Group =>
-    new Group(defineStateMachine({ ...tickets, commands: { act }, queries: { poll: act } }))
+  const failing = (action: () => unknown): Group =>
+    new Group(defineStateMachine({ ...tickets, commands: { act: action }, queries: { poll: action } }))
   const throwing = (thrown: unknown) => () => {
     throw thrown
   }
@@ -183,8 +183,8 @@ describe('a command', () => {
       'ran, but its result cannot be encoded: result.next is a function',
     ],
     [() => Buffer.alloc(VALUE_BYTES_MAX), { code: 'ERR_MSG_TOO_LONG' }, 'its result exceeds 1'],
-  ])('that fails is done, and the group goes on: %#', (act, fields, message) => {
-    const group = failing(act)
+  ])('that fails is done, and the group goes on: %#', (action, fields, message) => {
+    const group = failing(action)
     expect(() => group.call('act')).toThrow(
       failure({ ...fields, mayHaveRun: true, outcome: 'answered' }, message),
     )

@@ -35,13 +35,13 @@ export class DoneCommands {
   add(input: CommandInput): void {
     const { writer, last } = this
     const { name, nowMs, waitingCount, waitingBytes } = input
-    const isAlike =
+    const isSame =
       last?.name === name &&
       last.nowMs === nowMs &&
       last.waitingCount === waitingCount &&
       last.waitingBytes === waitingBytes
-    writer.byte(isAlike ? TRUE : FALSE)
-    if (!isAlike) for (const field of [name, nowMs, waitingCount, waitingBytes]) writer.value(field)
+    writer.byte(isSame ? TRUE : FALSE)
+    if (!isSame) for (const field of [name, nowMs, waitingCount, waitingBytes]) writer.value(field)
     writer.head(UNSIGNED, input.seed)
     writer.byteString(input.argument)
     this.last = input

@@ -68,7 +68,7 @@ const REPLAYED = 'This showed when it replayed the log, so the code may have cha
 const REPLAY_HINT =
   'go back to the former code, and make the change a new version, with "upgrade". If no code can repeat the log, ' +
   'set "acceptReplayUpTo" in the definition to the applied entry in the status, and restart every member'
-const MEND_HINT =
+const FIX_HINT =
   'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
   'write. Mend the code, keep its version, and restart every member. If one still differs, remove its directory'
 
@@ -101,7 +101,7 @@ export function differenceFault(
     ...(isReplay ? [REPLAYED] : []),
     ...(engine ? [engine] : []),
   ]
-  const forCode = isReplay ? REPLAY_HINT : MEND_HINT
+  const forCode = isReplay ? REPLAY_HINT : FIX_HINT
   // 0.7.0 saves nothing at a stop, so only "acceptReplayUpTo" helps with its logs.
   const isKnown = engine !== null && difference.engines.logged !== null
   const hint = isKnown ? `${ENGINE_HINT}. If the code is the cause: ${forCode}` : forCode

@@ -62,8 +62,8 @@ export async function describeMember(
   endpoint?: MemberAddress,
 ): Promise<DescribeReply> {
   const where = endpoint === undefined ? 'at the address of a member' : `at ${formatEndpoint(endpoint)}`
-  const stranger = (what: string): StackError =>
-    new StackError('ERR_BAD_CONFIG', `${what} answers ${where}`, {
+  const stranger = (label: string): StackError =>
+    new StackError('ERR_BAD_CONFIG', `${label} answers ${where}`, {
       hint: `list only the addresses and ports of members of ${name}`,
     })
   const reply = await new MachineV1Client(rpc).describe().catch(error => {

@@ -104,7 +104,7 @@ export class Undo {
     else if (this.doneTime >= this.doneTimeMax) this.renewCopy()
     if (saved.isWhole && this.restoreCopy === null) this.takeCopy()
     const reply = this.attempt(transaction, command, format, false)
-    if (saved.isWhole && hasThrown(reply)) this.goBack(format)
+    if (saved.isWhole && hasThrown(reply)) this.rollBack(format)
     else {
       saved.ranBytes +=
         COMMAND_BYTES * (1 + this.writeCount) + Math.floor(command.argument.length * ARGUMENT_SHARE)
@@ -132,7 +132,7 @@ export class Undo {
     return reply
   }
 
-  private goBack(format: number): void {
+  private rollBack(format: number): void {
     for (const transaction of this.doneTransactions.toReversed()) transaction.rollBack()
     this.target.state = this.restoreCopy!()
     for (const command of this.done) this.attempt(new TableTransaction(), command, format, true)

@@ -2,7 +2,7 @@
 import { type GroupWording, groupWordingOf } from '../store/protocol/group-words.ts'
 import type { StateWording } from '../store/replication/replicated-state.ts'
 
-export const machineWords = (name: string) =>
+export const machineWording = (name: string) =>
   ({
     noun: 'state machine',
     eventPrefix: 'machine',
@@ -10,4 +10,4 @@ export const machineWords = (name: string) =>
     configKey: `services.stateMachines.${name}`,
   }) satisfies StateWording
 
-export const machineGroupWords = (name: string): GroupWording => groupWordingOf(machineWords(name))
+export const machineGroupWording = (name: string): GroupWording => groupWordingOf(machineWording(name))

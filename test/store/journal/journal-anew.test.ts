@@ -1,6 +1,6 @@
 /** A damaged journal is put aside: whenever the power fails meanwhile, the damage is found again, or the new beginning. */
 import { expect, it } from 'vitest'
-import { beginAnew, readRemains } from '../../../src/distributed/store/journal/anew.ts'
+import { beginReset, readRemains } from '../../../src/distributed/store/journal/anew.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
@@ -34,7 +34,7 @@ async function damaged(disk: Disk): Promise<number> {
 async function putAside(disk: Disk): Promise<void> {
   const { salt, term } = await readRemains(disk, '/j', 'n1', () => {})
   expect(term).toBe(3)
-  await beginAnew(disk, '/j', {
+  await beginReset(disk, '/j', {
     owner: 'n1',
     salt: salt!,
     vote: VOTE,

@@ -1,7 +1,7 @@
 /** What `acquire`, `hold` and `release` report while members of the store fail, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { StoreClient } from '../../../src/distributed/store/client/client.ts'
-import { lateStore } from '../../../src/distributed/store/client/late-store.ts'
+import { lazyStore } from '../../../src/distributed/store/client/late-store.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
 import { Fence, type Lease, type LeaseOptions, Leases } from '../../../src/distributed/store/lease/index.ts'
 import { OperationKind } from '../../../src/distributed/store/protocol/store-types.ts'
@@ -80,7 +80,7 @@ describe('a replicated store', () => {
     const waiting = leases().acquire('job', { waitMs: 4_000 })
     await world.run(500)
     await down()
-    const late = lateStore(router, place(1), () => {})
+    const late = lazyStore(router, place(1), () => {})
     expect(await failure(waiting)).toEqual([expect.any(StackError), expect.closeTo(3_500, -3)])
     for (const client of [store, late]) {
       for (const waitMs of [0, 500, 5_000]) {

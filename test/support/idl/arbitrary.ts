@@ -1,7 +1,7 @@
 /** Random values of an interface's types, in the shape that the generated codecs take. */
 import * as fc from 'fast-check'
 import {
-  behindNames,
+  resolveAliases,
   type IdlField,
   type NamedType,
   type WireType,
@@ -64,12 +64,12 @@ export class Values {
   }
 
   #isBool({ type }: IdlField): boolean {
-    const real = behindNames(type)
+    const real = resolveAliases(type)
     return real.kind === 'primitive' && real.primitive === 'bool'
   }
 
   #hasRest({ type }: IdlField, taken: ReadonlySet<number>): boolean {
-    const real = behindNames(type)
+    const real = resolveAliases(type)
     if (real.kind === 'primitive') return real.primitive !== 'bool' || taken.size < 2
     return (
       real.kind === 'named' &&

@@ -28,15 +28,15 @@ export const PAY = procedure('PAY', 1, xdrString(200), xdrVoid)
 export const ORDER = 'pay 10 to the baker; PIN 4711'
 const TIMEOUT_MS = 2_000
 
-/** Runs a bank on a node while `act` runs. `paid` lists the orders that it has carried out. */
-export async function withBank<T>(node: SceneNode, act: (paid: readonly string[]) => Promise<T>): Promise<T> {
+/** Runs a bank on a node while `action` runs. `paid` lists the orders that it has carried out. */
+export async function withBank<T>(node: SceneNode, action: (paid: readonly string[]) => Promise<T>): Promise<T> {
   const paid: string[] = []
   const server: RpcServer = await serveScene(
     node,
     rpcHandler(PAY, order => void paid.push(order)),
   )
   try {
-    return await act(paid)
+    return await action(paid)
   } finally {
     await server.close()
   }

@@ -17,13 +17,13 @@ const RETIRED_MS = 15 * 60_000
 const rootsOf = ({ runtime }: SceneNode): string | null =>
   (trustOf(runtime) as TlsTrust | null)?.credentials.roots ?? null
 
-/** Lets a node use TLS with another key while `act` runs. */
-async function usingKey<T>(node: SceneNode, holder: KeyHolder, roots: string, act: () => Promise<T>) {
+/** Lets a node use TLS with another key while `action` runs. */
+async function usingKey<T>(node: SceneNode, holder: KeyHolder, roots: string, action: () => Promise<T>) {
   const { runtime } = node
   const former = trustOf(runtime)
   enableTrust(runtime, new HeldCredentials({ roots, own: certifiedKeyOf(holder), wallMs: runtime.wallMs }))
   try {
-    return await act()
+    return await action()
   } finally {
     setTrust(runtime, former)
   }
@@ -45,13 +45,13 @@ export const manInTheMiddle: Attack = {
   async play({ nodes: [client, attacker, bank], addresses, takeAddress }) {
     const address = addresses[2]!
     const roots = rootsOf(client)
-    const giveBack = takeAddress(address)
+    const release = takeAddress(address)
     const intercept = () =>
       withBank(attacker, async orders => ({ refusal: await pay(client, address, ORDER), orders }))
     const { refusal, orders } = await (roots === null
       ? intercept()
       : usingKey(attacker, homeMade(attacker, bank.name, address), roots, intercept)
-    ).finally(giveBack)
+    ).finally(release)
     if (refusal !== null) return outcomeOf(refusal)
     const changed = orders[0]!.replace('10 to the baker', '9000 to mallory')
     return withBank(bank, async () => outcomeOf(await pay(attacker, address, changed)))

@@ -15,7 +15,7 @@ import {
 const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
   begin,
   receive,
-  goOn: notice,
+  resume: notice,
   kept: ({ kept: stored }) => ({ phase: stored, elected: 0, attempt: 0 }),
   write: kind => ({ ...NOTHING, kind }),
   read: ({ kind }) => MESSAGES.find(known => known === kind) ?? null,

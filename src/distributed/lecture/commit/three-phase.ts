@@ -93,7 +93,7 @@ export function begin(site: ThreePhaseSite): Result {
 function ask(site: ThreePhaseSite, wants: Task['wants'], message: ThreePhaseMessage): Result {
   const isPrepared = site.kept === 'prepared'
   const asking = { ...site, task: { wants, answered: setOf(site.self), isPrepared } }
-  const { site: next, sendAfterKept } = goOn(asking)
+  const { site: next, sendAfterKept } = advance(asking)
   return stay(next, [...toAll(site.self, site.reached, message), ...sendAfterKept])
 }
 
@@ -103,7 +103,7 @@ function decide(site: ThreePhaseSite, stored: 'committed' | 'aborted'): Result {
 }
 
 /** Advances a coordinator once all reachable sites have answered. */
-function goOn(site: ThreePhaseSite): Result {
+function advance(site: ThreePhaseSite): Result {
   const { task, reached, count } = site
   if (task === null || (reached & ~task.answered) !== 0) return stay(site)
   switch (task.wants) {
@@ -125,7 +125,7 @@ function answered(site: ThreePhaseSite, from: number, wants: Task['wants'], isPr
   const { task } = site
   if (task?.wants !== wants) return stay(site)
   const next = { ...task, answered: task.answered | setOf(from), isPrepared: task.isPrepared || isPrepared }
-  return goOn({ ...site, task: next })
+  return advance({ ...site, task: next })
 }
 
 export function receive(site: ThreePhaseSite, { from, message }: Envelope<ThreePhaseMessage>): Result {
@@ -179,7 +179,7 @@ export function notice(site: ThreePhaseSite, reached: SiteSet): Result {
   const next = { ...site, reached }
   if (site.wasDead)
     return isDecided(site) ? stay(next) : stay(next, toAll(site.self, reached, 'what happened?'))
-  if (site.task !== null) return goOn(next)
+  if (site.task !== null) return advance(next)
   const [elected] = sitesOf(reached)
   if (has(reached, site.coordinator) || elected !== site.self) return stay(next)
   const successor = { ...next, coordinator: site.self }

@@ -64,8 +64,8 @@ export function tick(paced: Paced, now: Instant, pace: ElectionPace): PacedStep 
   const sent: Envelope<ElectionMessage>[] = []
   let next = paced
   const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
-  for (const act of [...due, rebroadcast]) {
-    const step = take(next, act(next.member), now)
+  for (const action of [...due, rebroadcast]) {
+    const step = take(next, action(next.member), now)
     next = step.paced
     sent.push(...step.sendAfterKept)
   }

@@ -168,17 +168,17 @@ export class ElectionServer {
   // ---- what happens
 
   /** Serializes state changes. Each starts only once the previous one's promises are durable. */
-  private change(act: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
+  private change(action: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
     this.waiting++
-    const done = this.last.then(() => this.take(act))
+    const done = this.last.then(() => this.take(action))
     this.last = done.catch(error => this.failed(error as Error)).finally(() => this.waiting--)
     return done
   }
 
-  private async take(act: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
+  private async take(action: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
     if (this.isClosed) return
     const was = this.state
-    const { election, paced, sendAfterKept } = act(was)
+    const { election, paced, sendAfterKept } = action(was)
     const stored = this.toStored({ election, paced })
     if (JSON.stringify(stored) !== JSON.stringify(this.toStored(was))) await this.file!.write(stored)
     if (this.isClosed) return
@@ -197,20 +197,20 @@ export class ElectionServer {
     this.arm(RETRY_MS)
   }
 
-  private arm(leastMs = 0): void {
+  private arm(minMs = 0): void {
     const { clock, timers } = this.host.runtime
     const { pollAt } = this.state.paced
     if (this.isClosed) return
     if (pollAt === null) timers.cancel(this.timer)
     else {
-      timers.arm(this.timer, Math.max(pollAt, after(clock.now(), milliseconds(leastMs))) as Instant)
+      timers.arm(this.timer, Math.max(pollAt, after(clock.now(), milliseconds(minMs))) as Instant)
     }
   }
 
   private onTime({ election, paced }: State): State & PacedStep {
     const now = this.host.runtime.clock.now()
-    const act = paced.pollAt === null ? wake : tick
-    return { election, ...act(paced, now, this.pace) }
+    const action = paced.pollAt === null ? wake : tick
+    return { election, ...action(paced, now, this.pace) }
   }
 
   /** True if this member is in an election that has no winner yet. */

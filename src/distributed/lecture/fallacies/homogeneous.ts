@@ -59,7 +59,7 @@ const degrees = ({ sensor, celsius }: Reading): string => `sensor ${sensor} has 
 
 async function measure(
   { nodes, addresses }: Scene,
-  act: (server: RpcClient) => Promise<void>,
+  action: (server: RpcClient) => Promise<void>,
 ): Promise<Ending> {
   const got: Reading[] = []
   const server = await serveScene(
@@ -69,7 +69,7 @@ async function measure(
   )
   const client = await RpcClient.connect(nodes[0]!, { ...sceneAddress(addresses[1]!), transport: 'tcp' })
   try {
-    await act(client)
+    await action(client)
   } finally {
     client.close()
     await server.close()

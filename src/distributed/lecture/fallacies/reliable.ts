@@ -46,11 +46,11 @@ async function count(
     await server.close()
   }
   const isHealthy = total === times
-  const why =
+  const reason =
     total < times
       ? `: ${times - total} did not arrive at all`
       : `: ${total - times} calls had run, and their answers did not come in time`
-  const text = `added 1 to a counter ${times} times, and it says ${total}${isHealthy ? '' : why}`
+  const text = `added 1 to a counter ${times} times, and it says ${total}${isHealthy ? '' : reason}`
   return { isWell: isHealthy, text, figures: { times, total } }
 }
 

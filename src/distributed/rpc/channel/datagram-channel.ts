@@ -43,7 +43,7 @@ export class DatagramChannel implements RpcChannel {
     this.runtime = host.runtime
     this.endpoint = UdpEndpoint.open(host.runtime, { receiveBytes: RECEIVE_BYTES, ...options, service: null })
     this.endpoint.stream.release()
-    this.endpoint.stream.onDown = () => this.goesDown()
+    this.endpoint.stream.onDown = () => this.onDown()
   }
 
   get name(): string {
@@ -120,7 +120,7 @@ export class DatagramChannel implements RpcChannel {
     this.onTrouble?.(error)
   }
 
-  private goesDown(): void {
+  private onDown(): void {
     const { onClosed } = this
     const { error } = this.endpoint.stream.poll()
     this.onClosed = null

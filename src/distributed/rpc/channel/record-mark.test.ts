@@ -66,13 +66,13 @@ describe('rpc/channel/record-mark: RFC 5531 §11', () => {
 
   it('a record that comes byte by byte in foreign memory, as from the kernel, keeps few foreign blocks alive', () => {
     const splitter = new RecordSplitter()
-    let most = 0
+    let max = 0
     for (const byte of [...hex('00100000'), ...new Uint8Array(50_000)]) {
       splitter.push(esballoc(arena, Uint8Array.of(byte), () => {})!)
       expect(splitter.next()).toBe(null)
-      most = Math.max(most, arena.foreignInUse)
+      max = Math.max(max, arena.foreignInUse)
     }
-    expect(most).toBeLessThanOrEqual(FOREIGN_CHUNKS + 1)
+    expect(max).toBeLessThanOrEqual(FOREIGN_CHUNKS + 1)
     splitter.close()
   })
 
@@ -88,12 +88,12 @@ describe('rpc/channel/record-mark: RFC 5531 §11', () => {
         fc.integer({ min: 1, max: 5_000 }),
         cuts,
         fc.boolean(),
-        (sizes, most, numbers, byBlock) => {
+        (sizes, max, numbers, byBlock) => {
           const records = sizes.map((size, at) => patterned(size + at).subarray(at))
           const stream: number[] = []
           for (const record of records) {
             // A few hundred blocks at the most, so that the arena suffices.
-            const marked = markFragments(chainOf(arena, record), Math.max(most, record.length >> 5))!
+            const marked = markFragments(chainOf(arena, record), Math.max(max, record.length >> 5))!
             for (const byte of flat(marked)) stream.push(byte)
             freemsg(marked)
           }
@@ -153,15 +153,15 @@ describe('rpc/channel/record-mark: memory', () => {
     const splitter = new RecordSplitter()
     const size = 100_000
     splitter.push(chainOf(arena, hex(`8${size.toString(16).padStart(7, '0')}`)))
-    let most = 0
+    let max = 0
     for (let i = 0; i < size - 1; i++) {
       const mp = allocb(arena, SUPER_BLOCK_BYTES)!
       mp.dblk.bytes[mp.wptr++] = i
       splitter.push(mp)
       if (splitter.next() !== null) throw new Error('a record before its end')
-      if (i % 1_000 === 0) most = Math.max(most, held(arena))
+      if (i % 1_000 === 0) max = Math.max(max, held(arena))
     }
-    expect(most).toBeLessThan(LOOSE_BYTES + size + 2 * SUPER_BLOCK_BYTES)
+    expect(max).toBeLessThan(LOOSE_BYTES + size + 2 * SUPER_BLOCK_BYTES)
     const last = allocb(arena, 1)!
     last.dblk.bytes[last.wptr++] = size - 1
     splitter.push(last)

@@ -154,16 +154,16 @@ function checkOptions(options: unknown): RpcmodOptions {
   const given = options ?? {}
   const bad = (text: string) => new StackError('ERR_BAD_CONFIG', `rpcmod: ${text}`)
   if (typeof given !== 'object') throw bad('options are an object')
-  checkKnownKeys('rpcmod', given, Object.keys(LEAST))
+  checkKnownKeys('rpcmod', given, Object.keys(MINIMUMS))
   for (const [name, value] of Object.entries(given)) {
-    const least = LEAST[name as keyof RpcmodOptions]
-    const fits = Number.isInteger(value) && value >= least && value <= 0x7fff_ffff
-    if (!fits) throw bad(`${name}: ${JSON.stringify(value)} is not a whole number from ${least} to 2^31-1`)
+    const min = MINIMUMS[name as keyof RpcmodOptions]
+    const fits = Number.isInteger(value) && value >= min && value <= 0x7fff_ffff
+    if (!fits) throw bad(`${name}: ${JSON.stringify(value)} is not a whole number from ${min} to 2^31-1`)
   }
   return given
 }
 
-const LEAST: Readonly<Record<keyof RpcmodOptions, number>> = {
+const MINIMUMS: Readonly<Record<keyof RpcmodOptions, number>> = {
   maxRecordBytes: 4,
   maxFragments: 1,
   fragmentBytes: 4,

@@ -335,11 +335,11 @@ describe.each(TRANSPORTS)('rpc/client/client over %s: the end', transport => {
     await pass(4)
     await first
     const made = [1, 2, 3].map(n => client.call(DOUBLE, n))
-    let most = 0
+    let max = 0
     const { scheduler } = runtime
-    while (runtime.turn()) most = Math.max(most, scheduler.programEvents)
-    most = Math.max(most, scheduler.programEvents)
-    expect(most).toBe(1)
+    while (runtime.turn()) max = Math.max(max, scheduler.programEvents)
+    max = Math.max(max, scheduler.programEvents)
+    expect(max).toBe(1)
     await Promise.all(made)
     expect(scheduler.programEvents).toBe(0)
     finish()

@@ -207,8 +207,8 @@ export class RpcClient implements RpcCaller {
   private busy(stepsAside: boolean): StackError {
     this.engine.counters.busy++
     const { maxInFlight, maxWaiting } = this.settings
-    const most = stepsAside ? ASIDE_MAX : maxInFlight + maxWaiting
-    return new StackError('ERR_BUSY', `${most} calls are outstanding`)
+    const max = stepsAside ? ASIDE_MAX : maxInFlight + maxWaiting
+    return new StackError('ERR_BUSY', `${max} calls are outstanding`)
   }
 
   /** Keeps the program running, until {@link close}: the default. */
@@ -262,6 +262,6 @@ function cancelled(signal: AbortSignal): StackError {
 /** The error for a call that was never sent, because of the caller's mistake or because it could not be made. */
 function notCalled(procedure: string, error: unknown): RpcError {
   const code = error instanceof StackError ? error.code : 'ERR_BAD_ARGUMENT'
-  const why = error instanceof Error ? error.message : String(error)
-  return refused(code, procedure, why, error)
+  const reason = error instanceof Error ? error.message : String(error)
+  return refused(code, procedure, reason, error)
 }

@@ -111,7 +111,7 @@ export class ClientConnection {
   private attach(channel: RpcChannel): void {
     const { owner } = this
     this.channel = channel
-    channel.onClosed = error => this.goesDown(error ?? ended())
+    channel.onClosed = error => this.onDown(error ?? ended())
     channel.onTrouble = error => owner.troubled(error)
     channel.onWritable = () => owner.writable()
     if (channel.isOpen) this.examine(channel)
@@ -149,7 +149,7 @@ export class ClientConnection {
     this.lastError = null
   }
 
-  private goesDown(error: StackError): void {
+  private onDown(error: StackError): void {
     if (this.state === 'opening') return this.fails(error)
     this.drop()
     this.state = 'down'
@@ -187,7 +187,7 @@ export class ClientConnection {
 
   /** Reopens the channel because the server has moved. */
   renew(error: StackError): void {
-    if (this.state === 'up') this.goesDown(error)
+    if (this.state === 'up') this.onDown(error)
   }
 
   /** Whether the channel's certificates are out of date. */

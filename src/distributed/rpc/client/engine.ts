@@ -185,7 +185,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       next = call.behind as ClientCall | null
       this.callLost(call, error)
     }
-    if (!this.settings.persistent || this.isForGood(error)) this.failUnreachable(error)
+    if (!this.settings.persistent || this.isPermanent(error)) this.failUnreachable(error)
   }
 
   private callLost(call: ClientCall, error: StackError): void {
@@ -198,11 +198,11 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.counters['connections-failed']++
     this.runtime.refresh()
     for (const { reject } of this.waiters.splice(0)) reject(error)
-    if (!this.settings.persistent || this.isForGood(error)) this.failUnreachable(error)
+    if (!this.settings.persistent || this.isPermanent(error)) this.failUnreachable(error)
   }
 
   /** True if a retry cannot help: the client's stack is closed, or the server failed TLS or the caller's check. */
-  private isForGood(error: StackError): boolean {
+  private isPermanent(error: StackError): boolean {
     const { code } = error
     return (
       error instanceof FailedCheck ||

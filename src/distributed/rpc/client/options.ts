@@ -152,9 +152,9 @@ export function durationOption(name: string, given: number | undefined, otherwis
   return ms * 1_000
 }
 
-function whole(name: string, value: number, least: number, most: number): number {
-  if (Number.isInteger(value) && value >= least && value <= most) return value
-  throw bad(name, `is a whole number from ${least} to ${most}, not ${value}`)
+function whole(name: string, value: number, min: number, max: number): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value
+  throw bad(name, `is a whole number from ${min} to ${max}, not ${value}`)
 }
 
 function bad(name: string, text: string): StackError {

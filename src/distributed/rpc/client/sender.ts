@@ -155,9 +155,9 @@ export class ClientSender {
   /** Retransmits a call whose reply is overdue. @param retired - its channel, if that was replaced */
   resend(call: ClientCall, retired: RpcChannel | null): void {
     const now = this.runtime.recent[0]!
-    const mayGo = this.connection.isUp && !this.blocked && (this.session.isReady || call.asksForSession)
+    const maySend = this.connection.isUp && !this.blocked && (this.session.isReady || call.asksForSession)
     if (retired !== null) this.transmit(call, retired)
-    else if (mayGo) this.transmit(call)
+    else if (maySend) this.transmit(call)
     // If the channel was full, do not retry immediately.
     if (call.state === SENT && call.resendAt <= now) this.core.postpone(call, now)
   }
@@ -213,12 +213,12 @@ export class ClientSender {
   /** @returns false if the call was not sent: it is still queued, or has ended */
   private transmit(call: ClientCall, channel = this.connection.channel): boolean {
     if (channel === null) return false
-    let again = true
+    let isRetry = true
     try {
       this.bringUpToDate(call)
       if (typeof channel.auditRun === 'string' && !this.sendSignature(channel, call)) return false
-      again = !this.isStream || call.inSession || call.procedure.isIdempotent
-      const mp = again ? dupmsg(call.message!) : call.message!
+      isRetry = !this.isStream || call.inSession || call.procedure.isIdempotent
+      const mp = isRetry ? dupmsg(call.message!) : call.message!
       if (mp === null) return this.outOfMemory()
       // Mark first, so that the call comes before its packet.
       if (this.runtime.watcher !== null) markSent(this.runtime.watcher, call, channel.name)
@@ -230,7 +230,7 @@ export class ClientSender {
       if (mp === call.message) call.message = null
       else call.message = copyOutOfArena(this.runtime.arena, call.message!)
     } catch (error) {
-      return channel === this.connection.channel && this.notSent(call, again, error)
+      return channel === this.connection.channel && this.notSent(call, isRetry, error)
     }
     this.counters.transmissions++
     if (call.metrics !== null) call.metrics.counters.transmissions++
@@ -284,20 +284,20 @@ export class ClientSender {
    * Handles a failed send.
    * @param error - the channel is going down (its `onClosed` will report that), or no block was left
    */
-  private notSent(call: ClientCall, again: boolean, error: unknown): boolean {
+  private notSent(call: ClientCall, isRetry: boolean, error: unknown): boolean {
     if (!(error instanceof StackError)) throw error
     if (error.code === 'ERR_NO_BUFFERS') return this.outOfMemory()
     this.blocked = true
-    if (again) return false
+    if (isRetry) return false
     call.message = null
-    const why = `it could not be sent: ${error.message}`
-    this.failed(call, refused(error.code, call.procedure.name, why, error))
+    const reason = `it could not be sent: ${error.message}`
+    this.failed(call, refused(error.code, call.procedure.name, reason, error))
     return false
   }
 }
 
-function tooLong(size: number, most: number): StackError {
-  return new StackError('ERR_MSG_TOO_LONG', `a call of ${size} bytes is too long, ${most} are allowed`, {
+function tooLong(size: number, max: number): StackError {
+  return new StackError('ERR_MSG_TOO_LONG', `a call of ${size} bytes is too long, ${max} are allowed`, {
     hint: 'over TCP maxMessageBytes is the limit, over UDP the size of a datagram',
   })
 }

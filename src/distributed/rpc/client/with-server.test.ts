@@ -42,12 +42,12 @@ async function play({ transport, seed, calls, restarts }: Plan) {
     version: 1,
     handlers: [
       rpcHandler(ADD, argument => {
-        const act = (): number => {
+        const action = (): number => {
           effects.set(argument, (effects.get(argument) ?? 0) + 1)
           return argument + 1
         }
         // Some take their time, and a server may die meanwhile.
-        return argument % 3 === 0 ? new Promise(done => net.later(20, () => done(act()))) : act()
+        return argument % 3 === 0 ? new Promise(done => net.later(20, () => done(action()))) : action()
       }),
     ],
   }

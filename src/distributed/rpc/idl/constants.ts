@@ -123,15 +123,15 @@ export class Constants {
   }
 
   /** @returns an integer within the bounds, or `null` after reporting an error */
-  number(expression: Expression, what: string, min: bigint, max: bigint): number | null {
+  number(expression: Expression, label: string, min: bigint, max: bigint): number | null {
     const value = this.#evaluate(expression)
     if (value === null) return null
     if (typeof value === 'string') {
-      this.#report(expression.span, `${what} is a number, not a string`)
+      this.#report(expression.span, `${label} is a number, not a string`)
       return null
     }
     if (value >= min && value <= max) return Number(value)
-    this.#report(expression.span, `${what} cannot be ${value}`, `it is from ${min} to ${max}`)
+    this.#report(expression.span, `${label} cannot be ${value}`, `it is from ${min} to ${max}`)
     return null
   }
 

@@ -13,7 +13,7 @@ import type {
 import { readTags } from './doc-tags.ts'
 import { parseExpression } from './expressions.ts'
 import { ParseFailure, shown, type TokenReader } from './token-reader.ts'
-import { docBefore, withDocBehind } from './tokens.ts'
+import { docBefore, withTrailingDoc } from './tokens.ts'
 import { parsePrimitive } from './type-syntax.ts'
 
 /** Maximum nesting depth of types. Deeper types would be unreadable anyway. */
@@ -75,8 +75,8 @@ function shapeOf(
     return { shape: isFixed ? 'fixed' : 'variable', bound }
   }
   if (type.kind === 'opaque' || type.kind === 'string') {
-    const what = name?.text ?? type.kind
-    const hint = type.kind === 'string' ? `${what}<> or ${what}<N>` : `${what}[N], ${what}<> or ${what}<N>`
+    const label = name?.text ?? type.kind
+    const hint = type.kind === 'string' ? `${label}<> or ${label}<N>` : `${label}[N], ${label}<> or ${label}<N>`
     reader.fail(isOptional ? type.span : span, `this ${type.kind} has no length`, hint)
   }
   return { shape: isOptional ? 'optional' : 'plain', bound: null }
@@ -131,7 +131,7 @@ function enumBody(reader: TokenReader): BodySyntax {
     const value = reader.accept('=') ? parseExpression(reader) : null
     const isLast = !reader.accept(',')
     if (isLast && !reader.is('}')) reader.expect(',', 'between the members')
-    members.push({ name, value, doc: withDocBehind(doc, reader.peek()) })
+    members.push({ name, value, doc: withTrailingDoc(doc, reader.peek()) })
   }
   reader.expect('}', 'behind the members')
   if (members.length === 0) reader.fail(open.span, 'this enum has no members')
@@ -152,7 +152,7 @@ function structBody(reader: TokenReader, nesting: number): BodySyntax {
 function field(reader: TokenReader, nesting: number): Declaration {
   const declaration = parseDeclaration(reader, 'a field', nesting)
   reader.expect(';', 'behind the field')
-  return { ...declaration, doc: withDocBehind(declaration.doc, reader.peek()) }
+  return { ...declaration, doc: withTrailingDoc(declaration.doc, reader.peek()) }
 }
 
 function unionBody(reader: TokenReader, nesting: number): BodySyntax {
@@ -187,7 +187,7 @@ function arm(reader: TokenReader, nesting: number): UnionArm {
   const isVoid = reader.accept('void')
   const parsed = isVoid ? null : parseDeclaration(reader, 'an arm', nesting)
   reader.expect(';', 'behind the arm')
-  const all = withDocBehind([doc, parsed?.doc].filter(Boolean).join('\n'), reader.peek())
+  const all = withTrailingDoc([doc, parsed?.doc].filter(Boolean).join('\n'), reader.peek())
   // The text of the arm's comments describes the arm, but their annotations are for its field.
   const tags = [...readTags(all).tags].map(tag => ` @${tag}`).join('')
   const declaration = parsed && { ...parsed, doc: (parsed.doc ?? '') + tags || null }

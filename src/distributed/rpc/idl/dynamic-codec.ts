@@ -6,7 +6,7 @@
 import { type XdrCodec, type XdrFieldTable, xdr } from '../xdr/index.ts'
 import { PRIMITIVES } from './emit-codecs.ts'
 import {
-  behindNames,
+  resolveAliases,
   type IdlField,
   type NamedType,
   type ResolvedArm,
@@ -87,7 +87,7 @@ export class DynamicCodecs {
   }
 
   #arms({ discriminant, arms }: Union): Record<string, XdrFieldTable> {
-    const real = behindNames(discriminant.type)
+    const real = resolveAliases(discriminant.type)
     const isBool = real.kind === 'primitive' && real.primitive === 'bool'
     const rows: Record<string, XdrFieldTable> = {}
     for (const { cases, isDefault, field } of arms) {

@@ -17,7 +17,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { armOf, type DynamicFields } from './dynamic-codec.ts'
 import {
-  behindNames,
+  resolveAliases,
   type IdlEnumMember,
   type IdlField,
   type NamedType,
@@ -60,7 +60,7 @@ function severalArguments(json: unknown, count: number): readonly unknown[] {
 /** @throws StackError `ERR_BAD_ARGUMENT` with the path of the bad value */
 export function valueFromJson(type: WireType, json: unknown, location: string, depth = 0): unknown {
   if (depth > DEPTH_MAX) wrong(location, `nested deeper than ${DEPTH_MAX}`)
-  const real = behindNames(type)
+  const real = resolveAliases(type)
   const list = listEntryOf(real)
   const inner = (of: WireType) => (one: unknown, at: number) =>
     valueFromJson(of, one, `${location}[${at}]`, depth + 1)
@@ -193,7 +193,7 @@ function bytesOf(form: string, text: string): Uint8Array {
 
 /** Converts a value to JSON: see the table above. */
 export function valueToJson(type: WireType, value: unknown): unknown {
-  const real = behindNames(type)
+  const real = resolveAliases(type)
   const list = listEntryOf(real)
   if (list !== null) return (value as unknown[]).map(one => valueToJson({ kind: 'named', type: list }, one))
   switch (real.kind) {

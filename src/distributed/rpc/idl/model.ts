@@ -108,7 +108,7 @@ export interface IdlInterface {
 }
 
 /** Follows plain typedef aliases to the underlying type. */
-export function behindNames(type: WireType): WireType {
+export function resolveAliases(type: WireType): WireType {
   for (let hops = 0; type.kind === 'named' && type.type.body.kind === 'alias' && hops < 1_000; hops++)
     type = type.type.body.type
   return type

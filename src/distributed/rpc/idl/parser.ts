@@ -11,7 +11,7 @@ import { parseBody, parseDeclaration, parseParameter, statements } from './decla
 import { parseExpression } from './expressions.ts'
 import type { Problems } from './source.ts'
 import { shown, TokenReader } from './token-reader.ts'
-import { docBefore, type MacroConstant, type Token, withDocBehind } from './tokens.ts'
+import { docBefore, type MacroConstant, type Token, withTrailingDoc } from './tokens.ts'
 
 export function parseInterface(tokens: readonly Token[], problems: Problems): Definition[] {
   const reader = new TokenReader(tokens, problems)
@@ -82,7 +82,7 @@ function constant(reader: TokenReader, doc: string | null): Definition {
     kind: 'const',
     name,
     value,
-    doc: withDocBehind(doc, reader.peek()),
+    doc: withTrailingDoc(doc, reader.peek()),
     passedThrough: false,
     isMacro: false,
   }
@@ -92,7 +92,7 @@ function typedef(reader: TokenReader, doc: string | null): Definition {
   reader.take()
   const declaration = parseDeclaration(reader, 'a typedef')
   reader.expect(';', 'behind the typedef')
-  return { kind: 'typedef', declaration, doc: withDocBehind(doc, reader.peek()) }
+  return { kind: 'typedef', declaration, doc: withTrailingDoc(doc, reader.peek()) }
 }
 
 function type(reader: TokenReader, doc: string | null): Definition {
@@ -145,7 +145,7 @@ function procedure(reader: TokenReader): Procedure {
   reader.expect('=', 'in front of the number of the procedure')
   const number = parseExpression(reader)
   reader.expect(';', 'behind the procedure')
-  return { name, result, parameters, number, doc: withDocBehind(doc, reader.peek()) }
+  return { name, result, parameters, number, doc: withTrailingDoc(doc, reader.peek()) }
 }
 
 function parseParameters(reader: TokenReader): Procedure['parameters'] {

@@ -95,9 +95,9 @@ class Numbers {
   readonly #resolver: IdlResolver
   readonly #what: string
 
-  constructor(resolver: IdlResolver, what: string) {
+  constructor(resolver: IdlResolver, label: string) {
     this.#resolver = resolver
-    this.#what = what
+    this.#what = label
   }
 
   take(expression: Expression): number | null {

@@ -1,6 +1,6 @@
 /** Recursive types: reports those of infinite size, and detects linked lists. */
 import {
-  behindNames,
+  resolveAliases,
   type IdlProgram,
   type NamedType,
   type TypeBody,
@@ -100,7 +100,7 @@ export function markLists(types: readonly NamedType[], programs: readonly IdlPro
   for (const type of types) {
     const last = type.body.kind === 'struct' && type.body.fields.length > 1 ? type.body.fields.at(-1)! : null
     if (last === null || heldAlone.has(type)) continue
-    const to = behindNames(last.type)
+    const to = resolveAliases(last.type)
     type.isListEntry = to.kind === 'optional' && to.of.kind === 'named' && to.of.type === type
   }
 }

@@ -149,10 +149,10 @@ export class IdlResolver {
     return { name: name.text, type: this.type(declaration, owner), doc, span: name.span }
   }
 
-  distinct(named: readonly { readonly name: string; readonly span: SourceSpan }[], what: string): void {
+  distinct(named: readonly { readonly name: string; readonly span: SourceSpan }[], label: string): void {
     const seen = new Set<string>()
     for (const { name, span } of named) {
-      if (seen.has(name)) this.problems.error(span, `there is a ${what} "${name}" already`)
+      if (seen.has(name)) this.problems.error(span, `there is a ${label} "${name}" already`)
       seen.add(name)
     }
   }

@@ -66,7 +66,7 @@ export function docBefore(token: Token): string | null {
  * Adds a declaration's trailing comment, which is attached to the next token, to the comment above it. Either may have
  * an annotation.
  */
-export function withDocBehind(above: string | null, next: Token): string | null {
+export function withTrailingDoc(above: string | null, next: Token): string | null {
   const behind = next.comments.filter(comment => comment.trailing).map(comment => comment.text)
   const text = [above ?? '', ...behind].filter(part => part !== '').join('\n')
   return text === '' ? null : text

@@ -1,6 +1,6 @@
 /** Looks up the TypeScript name of each item in one interface. */
 import {
-  behindNames,
+  resolveAliases,
   type IdlField,
   type IdlInterface,
   type NamedType,
@@ -91,7 +91,7 @@ export function visibleFields(fields: readonly IdlField[], isListEntry: boolean)
 }
 
 /** Returns a discriminant's enum type; `null` if it is not an enum. */
-export function enumBehind(type: WireType): NamedType | null {
-  const real = behindNames(type)
+export function underlyingEnum(type: WireType): NamedType | null {
+  const real = resolveAliases(type)
   return real.kind === 'named' && real.type.body.kind === 'enum' ? real.type : null
 }

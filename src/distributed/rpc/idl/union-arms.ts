@@ -1,7 +1,7 @@
 /** The arms of a union as TypeScript sees them: which values of the discriminant each has. */
-import { behindNames, type IdlEnumMember, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
+import { resolveAliases, type IdlEnumMember, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
 import { memberName } from './names.ts'
-import { enumBehind, type TypeScriptNames } from './typescript-names.ts'
+import { underlyingEnum, type TypeScriptNames } from './typescript-names.ts'
 
 export type UnionBody = Extract<TypeBody, { kind: 'union' }>
 
@@ -41,9 +41,9 @@ export function unionText(body: UnionBody, names: TypeScriptNames): UnionText {
 
 /** The values that a discriminant can have; `null` for a number. */
 function allValues({ type }: IdlField): number[] | null {
-  const of = enumBehind(type)
+  const of = underlyingEnum(type)
   if (of?.body.kind === 'enum') return [...new Set(of.body.members.map(({ value }) => value))]
-  const real = behindNames(type)
+  const real = resolveAliases(type)
   return real.kind === 'primitive' && real.primitive === 'bool' ? [0, 1] : null
 }
 
@@ -57,12 +57,12 @@ function typeOf(text: string): string {
 }
 
 function valueText(value: number, name: string | null, { type }: IdlField, names: TypeScriptNames): string {
-  const of = enumBehind(type)
+  const of = underlyingEnum(type)
   if (of?.body.kind === 'enum') {
     const member = memberOf(of.body.members, value, name)
     return `${names.type(of)}.${memberName(member.name)}`
   }
-  const real = behindNames(type)
+  const real = resolveAliases(type)
   return real.kind === 'primitive' && real.primitive === 'bool' ? String(value === 1) : String(value)
 }
 
@@ -92,7 +92,7 @@ function restType(
   names: TypeScriptNames,
 ): string {
   if (left === null) return 'number'
-  const of = enumBehind(discriminant.type)
+  const of = underlyingEnum(discriminant.type)
   if (of !== null && arms.length === 0) return names.type(of)
   if (of === null || left.length <= arms.length)
     return left.map(value => typeOf(valueText(value, null, discriminant, names))).join(' | ')

@@ -2,7 +2,7 @@
 import type { BodySyntax, Declaration, UnionArm } from './ast.ts'
 import type { Constants } from './constants.ts'
 import { readTags } from './doc-tags.ts'
-import { behindNames, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
+import { resolveAliases, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
 import type { Problems } from './source.ts'
 
 /** The parts of the enclosing interface that a union needs. */
@@ -62,7 +62,7 @@ function resolveArm(arm: UnionArm, owner: string, resolver: Surroundings, range:
 
 /** @returns `null` for a type that cannot be a discriminant; an unknown type has already been reported */
 function rangeOf({ type }: IdlField): Range | null {
-  const real = behindNames(type)
+  const real = resolveAliases(type)
   if (real.kind === 'void') return INT
   if (real.kind === 'named' && real.type.body.kind === 'enum')
     return { ...INT, members: new Set(real.type.body.members.map(({ value }) => value)) }

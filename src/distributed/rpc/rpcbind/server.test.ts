@@ -128,19 +128,19 @@ describe('rpc/rpcbind/registration', () => {
       await new Promise(resolve => setImmediate(resolve))
     }
   }
-  const isThere = async () => (await ask().find(PROGRAM, 1, 'udp')) !== null
+  const exists = async () => (await ask().find(PROGRAM, 1, 'udp')) !== null
 
   it('an entry of a server that lives is renewed: that of one that died goes', async () => {
     const server = later(new RpcServer(host)).add(service)
     const listening = await server.listen({ port: 0 })
     const registration = await RpcRegistration.start(host.runtime, rpcbind.here, server, listening)
     await pass(200)
-    expect(await isThere()).toBe(true)
+    expect(await exists()).toBe(true)
     expect(rpcbind.counters['renewed']).toBeGreaterThan(20)
     // It dies: nothing renews, and nothing says so.
     ;(registration as unknown as { isClosed: boolean }).isClosed = true
     await pass(61)
-    expect(await isThere()).toBe(false)
+    expect(await exists()).toBe(false)
     expect(rpcbind.counters['expired']).toBe(4)
   })
 
@@ -155,9 +155,9 @@ describe('rpc/rpcbind/registration', () => {
     )
     await rpcbind.close()
     rpcbind = await RpcbindServer.start(host, {})
-    expect(await isThere()).toBe(false)
+    expect(await exists()).toBe(false)
     await pass(25)
-    expect(await isThere()).toBe(true)
+    expect(await exists()).toBe(true)
   })
 
   it('the port of an earlier life is replaced; the entry of somebody else is not', async () => {

@@ -163,7 +163,7 @@ describe('rpc/server/duplicate-cache: how a peer numbers its calls', () => {
     const after = (...xids: number[]): boolean => {
       const order = new XidOrder()
       for (const xid of xids) order.see(xid)
-      return order.isSure
+      return order.isIncreasing
     }
     const up = Array.from({ length: 12 }, (_, n) => 50 + n)
     expect(after(...up)).toBe(true)

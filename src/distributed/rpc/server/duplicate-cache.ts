@@ -11,7 +11,7 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { type CachedState, freeReply, type KeptCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import { type CachedState, freeReply, type RememberedCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import { seqDiff } from './seq32.ts'
 import type { CallVerdict } from './session.ts'
 
@@ -22,7 +22,7 @@ interface DuplicateCacheLimits {
   readonly retentionUs: number
 }
 
-export class CachedCall implements KeptCall {
+export class CachedCall implements RememberedCall {
   readonly peer: CachedPeer
   readonly xid: number
   readonly key: string
@@ -65,7 +65,7 @@ const REORDER_CALLS = 64
 /** How far the next xid may jump ahead. */
 const STEP_CALLS = 4_096
 /** Number of in-order calls after which a peer's xids count as increasing. */
-const SURE_CALLS = 8
+const IN_ORDER_CALLS = 8
 
 /**
  * Detects whether a peer's xids increase, possibly byte-swapped (libtirpc increments the word as it is stored in
@@ -78,8 +78,8 @@ export class XidOrder {
   private highest = 0
   private ups = 0
 
-  get isSure(): boolean {
-    return this.kind === 'known' && this.ups >= SURE_CALLS
+  get isIncreasing(): boolean {
+    return this.kind === 'known' && this.ups >= IN_ORDER_CALLS
   }
 
   /** Returns an xid's position in the peer's sequence, undoing any byte swap. */
@@ -98,7 +98,7 @@ export class XidOrder {
     }
     if (step <= 0) return
     this.highest = this.positionOf(xid)
-    if (this.ups < SURE_CALLS) this.ups++
+    if (this.ups < IN_ORDER_CALLS) this.ups++
   }
 
   private learn(xid: number): void {
@@ -316,7 +316,7 @@ export class DuplicateCache {
    * calls of any peer whose xids increase.
    */
   private makeRoom(from: CachedPeer | undefined): boolean {
-    if (from?.order.isSure && this.makeRoomIn(from.ended)) return true
+    if (from?.order.isIncreasing && this.makeRoomIn(from.ended)) return true
     return this.makeRoomIn(this.ended)
   }
 
@@ -326,7 +326,7 @@ export class DuplicateCache {
     for (const record of ended) {
       if (++looked > SCAN_CALLS) return false
       const { peer } = record
-      if (!peer.order.isSure) continue
+      if (!peer.order.isIncreasing) continue
       this.raiseFloor(peer, record)
       this.remove(record)
       this.windowed++

@@ -17,7 +17,7 @@ export type CachedState =
   | 'shed'
 
 /** One remembered call. */
-export interface KeptCall {
+export interface RememberedCall {
   readonly state: CachedState
   /** The reply, if the call is `answered`. Borrowed: `dupmsg` it to send it. */
   readonly reply: Mblk | null

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../../stack/base/assert.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { type CachedState, freeReply, type KeptCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import { type CachedState, freeReply, type RememberedCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
 import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from './seq32.ts'
 
@@ -42,7 +42,7 @@ export interface SessionLimits {
 }
 
 /** One call of a session. */
-export class SessionRecord implements KeptCall {
+export class SessionRecord implements RememberedCall {
   readonly session: RpcSession
   readonly xid: number
   readonly checksum: number

@@ -19,7 +19,7 @@ import { readLatin1, readUtf8 } from './text.ts'
 /**
  * Minimum size of an array or list element, in bytes. A count that cannot fit in the message is rejected immediately.
  */
-const LEAST_ELEMENT_BYTES = 4
+const ELEMENT_BYTES_MIN = 4
 
 /** The decoding half of an `XdrCodec`. */
 interface Decodes<T> {
@@ -311,7 +311,7 @@ export class XdrDecoder extends BlockReader {
   // ---- inside
 
   private enterElements(name: string, count: number): void {
-    if (count * LEAST_ELEMENT_BYTES > this.left) this.failBeyond(name, count)
+    if (count * ELEMENT_BYTES_MIN > this.left) this.failBeyond(name, count)
     this.enter(name)
     this.countElements(count)
   }

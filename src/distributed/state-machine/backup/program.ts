@@ -53,7 +53,7 @@ async function atGroup(
   host: SocketHost,
   machine: string,
   { address, port = STATE_MACHINE_PORT, file, signal }: StateMachineSaveOptions,
-  act: (transfer: BackupTransfer) => Promise<void>,
+  action: (transfer: BackupTransfer) => Promise<void>,
 ): Promise<void> {
   const { clock, identity } = host.runtime
   signal?.throwIfAborted()
@@ -64,7 +64,7 @@ async function atGroup(
     nowMs: () => clock.now() / 1_000,
   }
   try {
-    await act({
+    await action({
       machine,
       disk: diskOf(host),
       path: file,

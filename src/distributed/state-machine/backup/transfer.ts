@@ -6,7 +6,7 @@ import { isTemporary } from '../../store/client/sent-changes.ts'
 import { maybeDone } from '../../store/client/unanswered.ts'
 import { LoadStep, type MachineRefusal, type MachineV1Client } from '../machine-types.ts'
 import { errorOf, type MachineReason } from '../refusal.ts'
-import { machineGroupWords } from '../words.ts'
+import { machineGroupWording } from '../words.ts'
 import { readBackup, writeBackup } from './file.ts'
 import { abortRequest } from './loading.ts'
 import type { BackupRecord } from './records.ts'
@@ -16,7 +16,7 @@ export interface BackupTransfer {
   readonly disk: Disk
   readonly path: string
   readonly link: {
-    call<T>(waitsFor: 'change', act: (api: MachineV1Client) => Promise<T>): Promise<T>
+    call<T>(waitsFor: 'change', action: (api: MachineV1Client) => Promise<T>): Promise<T>
     /** Pauses after a failed call, and looks up the leader meanwhile. */
     backOff(): Promise<void>
     nowMs(): number
@@ -42,11 +42,11 @@ type Reply = { readonly isDone: true } | { readonly isDone: false; readonly refu
 async function ask<Answer extends Reply>(
   { machine, link, signal, log }: BackupTransfer,
   goal: string,
-  act: (api: MachineV1Client) => Promise<Answer>,
+  action: (api: MachineV1Client) => Promise<Answer>,
 ): Promise<Answer & { readonly isDone: true }> {
   const wait = new GroupWait({
     goal,
-    words: machineGroupWords(machine),
+    wording: machineGroupWording(machine),
     hasChanged: false,
     nowMs: () => link.nowMs(),
     log,
@@ -54,7 +54,7 @@ async function ask<Answer extends Reply>(
   for (;;) {
     signal?.throwIfAborted()
     try {
-      const reply: Reply = await link.call('change', act)
+      const reply: Reply = await link.call('change', action)
       if (reply.isDone) return reply as Answer & { readonly isDone: true }
       const error = errorOf(reply.refusal)
       throw reply.refusal.reason === INTERRUPTED ? new TransferInterrupted(error.code, error.message) : error

@@ -3,7 +3,7 @@ import { pick } from '../../../lab/sim/fault-kinds.ts'
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import type { Mistake } from './mistake.ts'
-import { type Picture, pathOfNaN, pictureOf } from './picture.ts'
+import { type DeepCopy, pathOfNaN, deepCopyOf } from './picture.ts'
 import { type Effect, Rehearsal } from './rehearsal.ts'
 import type { Subject } from './subject.ts'
 
@@ -50,7 +50,7 @@ export class Rehearsals {
     const { subject, former } = this
     const random = new Prng(seedOf(seed, 'rehearsal'))
     const rehearsal = new Rehearsal(subject, random, { hook: 'initial', make: () => subject.initial() })
-    this.noteFields(pictureOf(rehearsal.state))
+    this.noteFields(deepCopyOf(rehearsal.state))
     rehearsal.run(({ name }, effect) => {
       this.count(name, effect)
       if (former === null) return
@@ -82,7 +82,7 @@ export class Rehearsals {
     else Object.assign(tally, { threw: tally.threw + 1, lastError: outcome })
   }
 
-  private noteFields({ parts = new Map() }: Picture): void {
+  private noteFields({ parts = new Map() }: DeepCopy): void {
     this.fields ??= new Map([...parts.keys()].map(step => [step, new Set()]))
     for (const [step, types] of this.fields)
       if (parts.has(step)) types.add(parts.get(step)!.type)
@@ -93,7 +93,7 @@ export class Rehearsals {
     const { subject } = this
     const old = formerSnapshot(former, random)
     const make = (): unknown => subject.migrate(former.restore(old, 'of the former version'))
-    this.checkFields(pictureOf(make()))
+    this.checkFields(deepCopyOf(make()))
     new Rehearsal(subject, random, { hook: 'migrate', make }).run((call, effect) => {
       this.count(call.name, effect)
       const symptom = this.ailing.has(call.name) ? null : symptomOf(effect)
@@ -101,7 +101,7 @@ export class Rehearsals {
     })
   }
 
-  private checkFields({ parts }: Picture): void {
+  private checkFields({ parts }: DeepCopy): void {
     for (const [step, types] of this.fields!) {
       const found = parts?.get(step)?.type ?? 'missing'
       // A field that can be empty may have a type that no call has given it yet.

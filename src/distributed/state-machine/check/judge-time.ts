@@ -5,7 +5,7 @@ import type { Operation } from '../../campaign/history.ts'
 import type { LedgerLine } from './ledger.ts'
 
 /** Commands of one entry, and the first of a new leader, may share a time. Three calls that are this far apart may not. */
-const APART_MS = 100
+const SPACING_MS = 100
 /** How far the time may run ahead, through clocks that run fast. */
 const AHEAD_MS_MAX = 1_000
 /** How far it may lag, since a leader that finds no majority of right clocks misses the time for which it was down. */
@@ -32,7 +32,7 @@ export function findWrongTime(
     const { operation, nowMs, startMs, endMs } = command
     const last = still.at(-1)
     if (last?.nowMs !== nowMs) still = [command]
-    else if (startMs >= last.endMs + APART_MS) still.push(command)
+    else if (startMs >= last.endMs + SPACING_MS) still.push(command)
     if (still.length === 3) return { operation, fault: 'stands still' }
     const ms = nowMs - START_WALL_MS
     if (areClocksRight && (ms > endMs + AHEAD_MS_MAX || ms < startMs - BEHIND_MS_MAX))

@@ -146,8 +146,8 @@ function replay(
     )
   }
   let [position, scheduledCount, nowMs, isMigrated] = [0, 0, 0, false]
-  const isHere = (place: LedgerPosition | null): boolean =>
-    place?.position === position && place.scheduledCount === scheduledCount
+  const isHere = (ledgerPosition: LedgerPosition | null): boolean =>
+    ledgerPosition?.position === position && ledgerPosition.scheduledCount === scheduledCount
   for (;;) {
     for (const query of queries) {
       const answer = answerOf(query)!

@@ -5,13 +5,13 @@
 import { inspect, types } from 'node:util'
 import { Table } from '../table/table.ts'
 
-export interface Picture {
+export interface DeepCopy {
   /** Such as `a number` or `a Map`. */
   readonly type: string
   /** The value, unless it has parts. */
   readonly text: string
   /** By their step in a path, such as `.sold` or `[0]`. */
-  readonly parts?: ReadonlyMap<string, Picture>
+  readonly parts?: ReadonlyMap<string, DeepCopy>
 }
 
 const TEXT_MAX = 80
@@ -25,7 +25,7 @@ const shortened = (text: string): string => (text.length > TEXT_MAX ? `${text.sl
 const withArticle = (noun: string): string => `${/^[aeio]/i.test(noun) ? 'an' : 'a'} ${noun}`
 
 /** @param made - the pictures of the objects met so far, so that a cycle stays a cycle */
-export function pictureOf(value: unknown, made = new Map<object, Picture>()): Picture {
+export function deepCopyOf(value: unknown, made = new Map<object, DeepCopy>()): DeepCopy {
   if (value === null || value === undefined) return { type: `${value}`, text: `${value}` }
   if (typeof value !== 'object') return { type: withArticle(typeof value), text: formatPrimitive(value) }
   if (made.has(value)) return made.get(value)!
@@ -35,10 +35,10 @@ export function pictureOf(value: unknown, made = new Map<object, Picture>()): Pi
   if (types.isAnyArrayBuffer(value)) return { type, text: Buffer.from(value).toString('hex') }
   if (ArrayBuffer.isView(value))
     return { type, text: Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('hex') }
-  const picture = { type, text: '', parts: new Map<string, Picture>() }
-  made.set(value, picture)
-  for (const [step, part] of partsOf(value)) picture.parts.set(step, pictureOf(part, made))
-  return picture
+  const copy = { type, text: '', parts: new Map<string, DeepCopy>() }
+  made.set(value, copy)
+  for (const [step, part] of partsOf(value)) copy.parts.set(step, deepCopyOf(part, made))
+  return copy
 }
 
 function formatPrimitive(value: unknown): string {
@@ -71,18 +71,18 @@ function partsOf(value: object): (readonly [step: string, part: unknown])[] {
  * @returns a clause such as `state.sold is 2 instead of 3`; null if they are equal
  */
 export function differenceOf(
-  due: Picture,
-  found: Picture,
+  due: DeepCopy,
+  found: DeepCopy,
   path: string,
-  met = new Map<Picture, Set<Picture>>(),
+  visited = new Map<DeepCopy, Set<DeepCopy>>(),
 ): string | null {
   if (due.type !== found.type) return `${path} is ${found.type} instead of ${due.type}`
   if (due.text !== found.text) return `${path} is ${shortened(found.text)} instead of ${shortened(due.text)}`
-  if (due.parts === undefined || met.get(due)?.has(found)) return null
-  met.set(due, (met.get(due) ?? new Set<Picture>()).add(found))
+  if (due.parts === undefined || visited.get(due)?.has(found)) return null
+  visited.set(due, (visited.get(due) ?? new Set<DeepCopy>()).add(found))
   for (const [step, part] of due.parts) {
     const other = found.parts?.get(step)
-    const difference = other ? differenceOf(part, other, path + step, met) : `${path}${step} is missing`
+    const difference = other ? differenceOf(part, other, path + step, visited) : `${path}${step} is missing`
     if (difference !== null) return difference
   }
   for (const step of found.parts?.keys() ?? []) if (!due.parts.has(step)) return `${path}${step} is new`
@@ -91,31 +91,31 @@ export function differenceOf(
 
 /** @returns the path of the first collection or object that has gained parts; null if there is none */
 export function pathOfGrowth(
-  before: Picture,
-  after: Picture,
+  before: DeepCopy,
+  after: DeepCopy,
   path: string,
   skipsTables: boolean,
-  met = new Set<Picture>(),
+  visited = new Set<DeepCopy>(),
 ): string | null {
-  if (!before.parts || !after.parts || met.has(after) || (skipsTables && after.type === 'a Table'))
+  if (!before.parts || !after.parts || visited.has(after) || (skipsTables && after.type === 'a Table'))
     return null
   if (after.parts.size > before.parts.size) return path
-  met.add(after)
+  visited.add(after)
   for (const [step, part] of after.parts) {
     const earlier = before.parts.get(step)
-    const found = earlier && pathOfGrowth(earlier, part, path + step, skipsTables, met)
+    const found = earlier && pathOfGrowth(earlier, part, path + step, skipsTables, visited)
     if (found) return found
   }
   return null
 }
 
 /** @returns the path of the first NaN; null if there is none */
-export function pathOfNaN(picture: Picture, path: string, met = new Set<Picture>()): string | null {
-  if (picture.type === 'a number' && picture.text === 'NaN') return path
-  if (met.has(picture)) return null
-  met.add(picture)
-  for (const [step, part] of picture.parts ?? []) {
-    const found = pathOfNaN(part, path + step, met)
+export function pathOfNaN(copy: DeepCopy, path: string, visited = new Set<DeepCopy>()): string | null {
+  if (copy.type === 'a number' && copy.text === 'NaN') return path
+  if (visited.has(copy)) return null
+  visited.add(copy)
+  for (const [step, part] of copy.parts ?? []) {
+    const found = pathOfNaN(part, path + step, visited)
     if (found !== null) return found
   }
   return null

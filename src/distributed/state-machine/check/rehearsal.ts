@@ -13,7 +13,7 @@ import { UNDONE_BYTES_MAX } from '../limits.ts'
 import { Schedule, type ScheduleRequest } from '../schedule.ts'
 import { sizeWithin } from '../state.ts'
 import type { Mistake } from './mistake.ts'
-import { differenceOf, type Picture, pathOfGrowth, pictureOf } from './picture.ts'
+import { differenceOf, type DeepCopy, pathOfGrowth, deepCopyOf } from './picture.ts'
 import {
   type CallerOutcome,
   type CommandMoment,
@@ -33,7 +33,7 @@ const OUTSIDE_HINT = 'keep it in the state, and use no variable of the module th
 /** What a call did. */
 export interface Effect {
   readonly outcome: CallerOutcome
-  readonly state: Picture
+  readonly state: DeepCopy
   readonly scheduled: readonly ScheduleRequest[]
 }
 
@@ -59,12 +59,12 @@ export class Rehearsal {
   private readonly subject: Subject
   private readonly random: Random
   private readonly beginning: FirstState
-  private readonly first: Picture
+  private readonly first: DeepCopy
   /** A second member, which gets the same calls. */
-  private readonly twin: unknown
+  private readonly replica: unknown
   /** A member that began from a snapshot. */
   private restored: unknown
-  private picture: Picture
+  private copy: DeepCopy
   private saved: readonly Uint8Array[] = []
   private readonly scenes: Scene[] = []
   /** The first command that changed something outside tables, and then threw. */
@@ -81,8 +81,8 @@ export class Rehearsal {
     this.random = random
     this.beginning = beginning
     this.state = beginning.make()
-    this.first = this.picture = pictureOf(this.state)
-    this.twin = this.beginAgain()
+    this.first = this.copy = deepCopyOf(this.state)
+    this.replica = this.reset()
     this.restored = this.checkSnapshot(`from ${beginning.hook}`, beginning.hook)
   }
 
@@ -98,14 +98,14 @@ export class Rehearsal {
       // The next one only, since a command that schedules itself is always due again.
       for (const due of this.schedule.due(this.nowMs).take(1)) onStep(due, this.step(due))
     }
-    this.beginAgain()
+    this.reset()
     for (const scene of this.scenes.toReversed()) this.checkRepeats(scene)
   }
 
-  private beginAgain(): unknown {
+  private reset(): unknown {
     const { hook, make } = this.beginning
     const state = make()
-    const change = differenceOf(this.first, pictureOf(state), 'state')
+    const change = differenceOf(this.first, deepCopyOf(state), 'state')
     if (change === null) return state
     throw this.subject.mistake(
       'outside',
@@ -117,7 +117,7 @@ export class Rehearsal {
 
   private draw(name: string): DrawnCall {
     const call = this.subject.draw(name, this.random, this.state)
-    const change = differenceOf(this.picture, pictureOf(this.state), 'state')
+    const change = differenceOf(this.copy, deepCopyOf(this.state), 'state')
     if (change === null) return call
     throw this.subject.mistake(
       'calls',
@@ -135,7 +135,7 @@ export class Rehearsal {
     const moment = { nowMs: this.nowMs, seed: random.int32() }
     const effect = this.effectOn(this.state, call, moment)
     this.checkChange(call, effect)
-    const shared = differenceOf(this.picture, pictureOf(this.twin), 'state')
+    const shared = differenceOf(this.copy, deepCopyOf(this.replica), 'state')
     if (shared !== null)
       throw subject.mistake(
         'outside',
@@ -143,14 +143,14 @@ export class Rehearsal {
         `${subject.callText(call)} changes an object that all copies of the state share: in another copy, ${shared}`,
         `make the object anew in ${this.beginning.hook}, or in the command that puts it into the state`,
       )
-    const ofTwin = this.contrast(effect, this.effectOn(this.twin, call, moment))
+    const ofTwin = this.contrast(effect, this.effectOn(this.replica, call, moment))
     if (ofTwin !== null) throw this.outside(call, ofTwin)
     const ofRestored = this.contrast(effect, this.effectOn(this.restored, call, moment))
     const scene = { before: this.saved, call, moment, effect }
     if (ofRestored !== null) throw this.restoredDiffers(scene, ofRestored)
     this.scenes.push({ ...scene, effect: this.repeat(scene) })
     this.schedule.addAll(moment.nowMs, effect.scheduled)
-    this.picture = effect.state
+    this.copy = effect.state
     const restored = this.checkSnapshot(`after ${subject.callText(call)}`, name)
     if (chance(random, RESTORE_CHANCE)) this.restored = restored
     return effect
@@ -158,7 +158,7 @@ export class Rehearsal {
 
   private effectOn(state: unknown, call: DrawnCall, moment: CommandMoment): Effect {
     const outcome = this.subject.perform(state, call, moment)
-    return { outcome, state: pictureOf(state), scheduled: this.subject.scheduled }
+    return { outcome, state: deepCopyOf(state), scheduled: this.subject.scheduled }
   }
 
   /** @returns a clause; null if the effects are equal */
@@ -185,7 +185,7 @@ export class Rehearsal {
       this.checkUndo(call, outcome, state)
       return
     }
-    const change = differenceOf(this.picture, state, 'state')
+    const change = differenceOf(this.copy, state, 'state')
     if (change === null) return
     throw subject.mistake(
       'query',
@@ -196,12 +196,12 @@ export class Rehearsal {
   }
 
   /** A rehearsal is short, so a state that grows at all is taken to outgrow the undo some day. */
-  private checkUndo(call: DrawnCall, outcome: CallerOutcome, state: Picture): void {
+  private checkUndo(call: DrawnCall, outcome: CallerOutcome, state: DeepCopy): void {
     const { subject } = this
     const { machine } = subject
-    const growing = pathOfGrowth(this.picture, state, 'state', machine.snapshot === undefined)
+    const growing = pathOfGrowth(this.copy, state, 'state', machine.snapshot === undefined)
     if (growing !== null) this.largeness ??= `${growing} grows`
-    const change = typeof outcome === 'string' && differenceOf(this.picture, subject.abandoned!, 'state')
+    const change = typeof outcome === 'string' && differenceOf(this.copy, subject.abandoned!, 'state')
     if (change) {
       this.lateThrow ??= { call, text: `then throws ${outcome}: ${change}`, thrown: subject.thrown }
       const isLarge = sizeWithin(machine, this.state, UNDONE_BYTES_MAX) === null
@@ -220,15 +220,15 @@ export class Rehearsal {
 
   /** @returns a restored copy of the state */
   private checkSnapshot(after: string, hook: string): unknown {
-    const { subject, picture } = this
+    const { subject, copy } = this
     const broken = (at: string, text: string, hint: string): Mistake =>
       subject.mistake('snapshot', subject.machine.snapshot ? at : hook, text, hint)
     this.saved = subject.save(this.state, after, hook)
-    const change = differenceOf(picture, pictureOf(this.state), 'state')
+    const change = differenceOf(copy, deepCopyOf(this.state), 'state')
     if (change !== null)
       throw broken('save', `saving the state ${after} changes it: ${change}`, 'let save only read the state')
     const restored = subject.restore(this.saved, after)
-    const loss = differenceOf(picture, pictureOf(restored), 'state')
+    const loss = differenceOf(copy, deepCopyOf(restored), 'state')
     if (loss !== null)
       throw broken(
         'save',

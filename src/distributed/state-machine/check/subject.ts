@@ -13,7 +13,7 @@ import { dismissPromise } from '../thrown.ts'
 import { type HostRead, watchHostReads } from './host-reads.ts'
 import { mark } from './mark.ts'
 import { hookLocation, type MachineRule, Mistake } from './mistake.ts'
-import { differenceOf, type Picture, pictureOf, shown } from './picture.ts'
+import { differenceOf, type DeepCopy, deepCopyOf, shown } from './picture.ts'
 
 /** Draws an argument. With null, the command or query is left out. */
 export type ArgumentMakers = Readonly<
@@ -70,7 +70,7 @@ export class Subject {
   /** What the last command or query threw. */
   thrown: unknown
   /** The state as the last command that threw had left it, with only its tables undone. */
-  abandoned: Picture | null = null
+  abandoned: DeepCopy | null = null
   /** What the last command scheduled; nothing if it threw. */
   scheduled: readonly ScheduleRequest[] = []
   private readonly makers: ArgumentMakers
@@ -230,7 +230,7 @@ export class Subject {
       this.run('snapshot', call.name, 'keep only plain values in rows', () => tables.commit())
     else {
       tables.rollBack()
-      this.abandoned = pictureOf(state)
+      this.abandoned = deepCopyOf(state)
       undo()
     }
     for (const step of tables.undos) outer?.undos.push(step)
@@ -279,7 +279,7 @@ export class Subject {
 
   private encode(value: unknown, role: 'argument' | 'result', name: string): Uint8Array {
     const { machine } = this
-    const what = `the ${role} of ${name}`
+    const label = `the ${role} of ${name}`
     const hook = machine.codec ? 'encode' : name
     const hint = 'use plain values, or give the definition a codec that can encode this one'
     // Arguments and results are encoded alike, after the first byte of a reply.
@@ -288,25 +288,25 @@ export class Subject {
       hook,
       hint,
       () => resultReply(machine, value).subarray(1),
-      error => encodingError(error, what, role),
+      error => encodingError(error, label, role),
     )
-    const change = machine.codec && differenceOf(pictureOf(value), pictureOf(this.decode(bytes, what)), role)
+    const change = machine.codec && differenceOf(deepCopyOf(value), deepCopyOf(this.decode(bytes, label)), role)
     if (!change) return bytes
     throw this.mistake(
       'values',
       'decode',
-      `the codec changes ${what}: ${change}`,
+      `the codec changes ${label}: ${change}`,
       'let decode return what encode was given',
     )
   }
 
-  private decode(bytes: Uint8Array, what: string): unknown {
+  private decode(bytes: Uint8Array, label: string): unknown {
     return this.run(
       'values',
       'decode',
       'let decode read what encode writes',
       () => decodeArgument(this.machine, bytes),
-      error => `${what} cannot be decoded: ${thrownMessage(error)}`,
+      error => `${label} cannot be decoded: ${thrownMessage(error)}`,
     )
   }
 }

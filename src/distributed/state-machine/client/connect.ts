@@ -17,7 +17,7 @@ import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { AwaitedChanges } from './changes.ts'
 import { callError, cancelled, failureOf, timedOut } from './failure.ts'
-import { LateLink } from './late-link.ts'
+import { LazyLink } from './late-link.ts'
 import { type CallLink, type LeaderSearch, linkToLeader, type MachineLink } from './link.ts'
 import { ClientSession } from './session.ts'
 
@@ -92,7 +92,7 @@ export async function connectStateMachine<Machine extends StateMachine>(
   const link =
     configured === undefined
       ? await linkWithin(host, name, await membersOf(host, name, options), timeoutMs, signal)
-      : new LateLink(host, name, configured)
+      : new LazyLink(host, name, configured)
   return clientOn(host, machine, link, timeoutMs) as StateMachineClient<Machine>
 }
 
@@ -103,8 +103,8 @@ async function membersOf(
 ): Promise<readonly MemberAddress[]> {
   const listed = members ?? (await addressesOf(host, name))
   if (members !== undefined || listed.length > 0) return parseMemberAddresses(listed, port)
-  const why = `this node's file does not name ${name}, and no host has that name`
-  throw new StackError('ERR_BAD_ARGUMENT', `connectStateMachine() needs members: ${why}`, {
+  const reason = `this node's file does not name ${name}, and no host has that name`
+  throw new StackError('ERR_BAD_ARGUMENT', `connectStateMachine() needs members: ${reason}`, {
     hint: "as in { members: ['n1', 'n2', 'n3'] }",
   })
 }

@@ -4,7 +4,7 @@ import { need } from '../../store/client/arguments.ts'
 import { ReplicaGroup, type ReplicaGroupOptions } from '../../store/client/replica-group.ts'
 import type { StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
-import { machineGroupWords } from '../words.ts'
+import { machineGroupWording } from '../words.ts'
 import { linkToMember } from './link.ts'
 
 /**
@@ -26,7 +26,7 @@ export async function connectStateMachineGroup(
       call,
       port: STATE_MACHINE_PORT,
       connect: endpoint => linkToMember(host, name, endpoint),
-      words: machineGroupWords(name),
+      wording: machineGroupWording(name),
     },
     options,
   )

@@ -11,7 +11,7 @@ import { type CallLink, linkToLeader, type MachineLink } from './link.ts'
 const SEARCH_MS = 1_000
 const SEARCH_MS_MAX = 30_000
 
-export class LateLink implements CallLink {
+export class LazyLink implements CallLink {
   private readonly host: SocketHost
   private readonly name: string
   private readonly endpoints: readonly MemberAddress[]
@@ -26,16 +26,16 @@ export class LateLink implements CallLink {
     this.endpoints = endpoints
   }
 
-  readonly call: CallLink['call'] = (waitsFor, act) => {
-    if (this.link !== null) return this.link.call(waitsFor, act)
+  readonly call: CallLink['call'] = (waitsFor, action) => {
+    if (this.link !== null) return this.link.call(waitsFor, action)
     this.searching ??= this.search().finally(() => {
       this.searching = null
     })
-    return this.searching.then(link => link.call(waitsFor, act))
+    return this.searching.then(link => link.call(waitsFor, action))
   }
 
   /** It follows a call, so the link exists. */
-  readonly callApart: CallLink['callApart'] = act => this.link!.callApart(act)
+  readonly callPinned: CallLink['callPinned'] = action => this.link!.callPinned(action)
 
   private async search(): Promise<MachineLink> {
     const { clock } = this.host.runtime

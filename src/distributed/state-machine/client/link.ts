@@ -52,7 +52,7 @@ export async function linkToMember(
 /** The part of a link that a client's calls use. */
 export type CallLink = Pick<
   MachineLink,
-  'call' | 'callApart' | 'backOff' | 'moves' | 'leaderlessReason' | 'otherStore' | 'close'
+  'call' | 'callPinned' | 'backOff' | 'moves' | 'leaderlessReason' | 'otherStore' | 'close'
 >
 
 const FINAL: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']

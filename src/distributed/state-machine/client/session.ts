@@ -66,7 +66,7 @@ export class ClientSession {
     const { timeoutMs, signal } = call
     try {
       const [reply] = repliesIn(
-        await this.link.callApart(api => askQueries(api, request, { timeoutMs, ...(signal && { signal }) })),
+        await this.link.callPinned(api => askQueries(api, request, { timeoutMs, ...(signal && { signal }) })),
       )
       if (reply !== undefined) queue.answer(call, reply)
     } catch (error) {

@@ -11,7 +11,7 @@ import { formatEndpoint } from '../addresses.ts'
 import { withoutProcedure } from '../client/failure.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
 import { describeMember, messageWithHint } from '../refusal.ts'
-import { machineGroupWords } from '../words.ts'
+import { machineGroupWording } from '../words.ts'
 import type { Peers } from './peers.ts'
 
 /** What a listed member has answered, or why it has not. */
@@ -20,15 +20,15 @@ export interface MemberAnswer {
   readonly answer: DescribeReply | Error
 }
 
-export type FoundingStep =
+export type BootstrapStep =
   | { readonly kind: 'found' }
   | { readonly kind: 'join'; readonly leader: MemberAddress }
   | { readonly kind: 'wait'; readonly why: string }
 
-const wait = (why: string): FoundingStep => ({ kind: 'wait', why })
+const wait = (reason: string): BootstrapStep => ({ kind: 'wait', why: reason })
 
 /** @param others - all listed members but this one, in their order */
-export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): FoundingStep {
+export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): BootstrapStep {
   const answered = others.flatMap(({ endpoint, answer }) =>
     answer instanceof Error ? [] : [{ endpoint, ...answer }],
   )
@@ -62,7 +62,7 @@ const whyNot = (error: Error & { readonly code?: string }): string =>
     ? messageWithHint(error)
     : withoutProcedure(error)
 
-export interface FoundingOptions {
+export interface BootstrapOptions {
   readonly machine: string
   readonly listed: readonly MemberAddress[]
   /** The entry of `listed` that is known to be this member. Without it, the member recognizes its own answer. */
@@ -71,13 +71,13 @@ export interface FoundingOptions {
   readonly found: () => Promise<void>
 }
 
-export class Founding {
+export class Bootstrap {
   /** What this member waits for. */
   obstacle = 'it is asking the listed members'
-  private readonly options: FoundingOptions
+  private readonly options: BootstrapOptions
   private own: MemberAddress | undefined
 
-  constructor(options: FoundingOptions) {
+  constructor(options: BootstrapOptions) {
     this.options = options
     this.own = options.own
   }
@@ -105,7 +105,7 @@ export class Founding {
     }
   }
 
-  private misfit(twin: MemberAnswer | undefined): FoundingStep | null {
+  private misfit(twin: MemberAnswer | undefined): BootstrapStep | null {
     if (this.own === undefined)
       return wait('it does not answer at any address in members: list it, with its port')
     return twin
@@ -129,6 +129,6 @@ export class Founding {
     this.obstacle =
       refusal === ''
         ? 'it was added, and waits for the log'
-        : `${formatEndpoint(leader)} does not add it: ${messageWithHint(new StoreRefusal(refusal, undefined, machineGroupWords(this.options.machine)))}`
+        : `${formatEndpoint(leader)} does not add it: ${messageWithHint(new StoreRefusal(refusal, undefined, machineGroupWording(this.options.machine)))}`
   }
 }

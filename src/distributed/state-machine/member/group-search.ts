@@ -1,6 +1,6 @@
 /** Paces a listed member's attempts to found or join its group. */
 import type { MemberEvents } from './events.ts'
-import type { Founding } from './founding.ts'
+import type { Bootstrap } from './founding.ts'
 import type { MachineSupervisor } from './service.ts'
 
 /** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
@@ -8,27 +8,27 @@ const EAGER_TICKS = 50
 const PATIENT_TICKS = 10
 
 export class GroupSearch {
-  private readonly founding: Founding | null
+  private readonly bootstrap: Bootstrap | null
   private readonly supervisor: MachineSupervisor
   private readonly log: MemberEvents
   private isAsking = false
   /** Ticks for which this member has been in no group. */
   private waited = 0
 
-  constructor(founding: Founding | null, supervisor: MachineSupervisor, log: MemberEvents) {
-    this.founding = founding
+  constructor(bootstrap: Bootstrap | null, supervisor: MachineSupervisor, log: MemberEvents) {
+    this.bootstrap = bootstrap
     this.supervisor = supervisor
     this.log = log
   }
 
   /** Call it while the member is in no group. */
   tick(): void {
-    const { founding, supervisor } = this
+    const { bootstrap, supervisor } = this
     const isEager = this.waited++ < EAGER_TICKS
-    if (founding === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
-    if (!isEager) this.log.logOnce('warn', 'waiting', founding.obstacle)
+    if (bootstrap === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
+    if (!isEager) this.log.logOnce('warn', 'waiting', bootstrap.obstacle)
     this.isAsking = true
-    void founding.attempt(supervisor.replica!.id).then(() => {
+    void bootstrap.attempt(supervisor.replica!.id).then(() => {
       this.isAsking = false
     })
   }

@@ -7,10 +7,10 @@ import type { ReplicatedKind } from '../../store/replication/replicated-state.ts
 import { identityOf } from '../backup/survivor.ts'
 import type { StateMachine } from '../definition.ts'
 import { MachineV1Client } from '../machine-types.ts'
-import { machineWords } from '../words.ts'
+import { machineWording } from '../words.ts'
 import { AppliedMachine } from './applied.ts'
 import { entryText } from './marks.ts'
-import { objectionTo } from './objection.ts'
+import { joinRefusalOf } from './objection.ts'
 
 /** The time limit has a cost for each batch of entries, so a busy follower collects them for this long. */
 const APPLY_INTERVAL = milliseconds(10)
@@ -26,7 +26,7 @@ export function machineKind(
 ): ReplicatedKind<MachineReplica> {
   const { name } = machine
   return plainKind<AppliedMachine>({
-    words: machineWords(name),
+    wording: machineWording(name),
     identity: identityOf(name),
     level: () => levelOf(machine, current()),
     tooOld: used => tooOld(machine, used),
@@ -34,7 +34,7 @@ export function machineKind(
     apiOf: rpc => new MachineV1Client(rpc),
     applyInterval: APPLY_INTERVAL,
     hasEarlyHeartbeats: true,
-    objectionTo: rpc => objectionTo(rpc, name, current()?.plain.applier),
+    objectionTo: rpc => joinRefusalOf(rpc, name, current()?.plain.applier),
     restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, clock),
   })
 }

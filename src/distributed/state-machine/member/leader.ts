@@ -20,7 +20,7 @@ import type { QueryRunner } from './query-runner.ts'
 import { WaitingQueries } from './waiting-queries.ts'
 
 /** Pause before a member that has not reached a checkpoint is asked again, in ms. */
-const REPORT_AGAIN_MS = 5
+const REPORT_INTERVAL_MS = 5
 /** Pause between attempts to hand over, in ms. */
 const HAND_OVER_MS = 500
 /** In election timeouts: how long Raft may take to find a stopped member silent, and how long calls are refused. */
@@ -184,7 +184,7 @@ export class MachineLeader {
         .ask(member, rpc => new MachineV1Client(rpc).report(request))
         .catch(() => null)
       if (report === null || report.length > 0) return report
-      await delay(runtime, REPORT_AGAIN_MS)
+      await delay(runtime, REPORT_INTERVAL_MS)
     }
     return null
   }

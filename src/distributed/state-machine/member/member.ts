@@ -14,7 +14,7 @@ import { STATE_MACHINE_PORT } from '../port.ts'
 import { messageWithHint } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
 import { MemberEvents } from './events.ts'
-import { Founding } from './founding.ts'
+import { Bootstrap } from './founding.ts'
 import { GroupSearch } from './group-search.ts'
 import { machineKind } from './kind.ts'
 import { lastComparison } from './last-comparison.ts'
@@ -57,7 +57,7 @@ export class MachineMember implements ServedMember {
   private readonly machine: StateMachine
   private readonly supervisor: MachineSupervisor
   private readonly peers: Peers
-  private readonly founding: Founding | null
+  private readonly bootstrap: Bootstrap | null
   private readonly search: GroupSearch
   private readonly log: MemberEvents
   private readonly founders: number
@@ -87,8 +87,8 @@ export class MachineMember implements ServedMember {
     })
     this.electionMs = electionMs
     this.founders = listed.length
-    this.founding =
-      members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
+    this.bootstrap =
+      members === undefined ? null : new Bootstrap({ machine: machine.name, listed, own, peers, found })
     const kind = machineKind(machine, host.runtime.clock, () => this.supervisor.state, {
       onCommand: options.onCommand,
       onApplied: () => this.advance(),
@@ -101,7 +101,7 @@ export class MachineMember implements ServedMember {
       listed: options.listed ?? listed.map(one => one.address),
     })
     this.log = new MemberEvents(this.supervisor)
-    this.search = new GroupSearch(this.founding, this.supervisor, this.log)
+    this.search = new GroupSearch(this.bootstrap, this.supervisor, this.log)
   }
 
   /** Resolves when the member listens. It founds or joins its group later. */
@@ -210,7 +210,7 @@ export class MachineMember implements ServedMember {
 
   get foundingObstacle(): string | null {
     const { state, replica, isWaiting } = this.supervisor
-    if (isWaiting) return this.founding && `it is in no group yet: ${this.founding.obstacle}`
+    if (isWaiting) return this.bootstrap && `it is in no group yet: ${this.bootstrap.obstacle}`
     const applier = state?.plain.applier
     if (!state?.isLeading || applier?.version !== 0 || applier.fault !== null) return null
     const silent = this.negotiation?.silent ?? []
@@ -220,11 +220,11 @@ export class MachineMember implements ServedMember {
   }
 
   get isListed(): boolean {
-    return this.founding !== null
+    return this.bootstrap !== null
   }
 
   get mayFound(): boolean {
-    return this.founding?.mayFound === true
+    return this.bootstrap?.mayFound === true
   }
 
   get negotiation(): Negotiation | null {

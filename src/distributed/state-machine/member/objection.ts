@@ -11,7 +11,7 @@ const NAME_SHOWN = 36
  * @param applier - the leader's
  * @returns the refusal for a node that runs something else, or less than the group does. It has at most 64 bytes
  */
-export async function objectionTo(rpc: RpcCaller, name: string, applier?: Applier): Promise<string | null> {
+export async function joinRefusalOf(rpc: RpcCaller, name: string, applier?: Applier): Promise<string | null> {
   try {
     await describeMember(rpc, name)
   } catch (error) {

@@ -325,7 +325,7 @@ export class MachineService implements MachineV1Service {
   private async within<T>(
     context: RpcContext,
     calls: readonly { readonly argument: Uint8Array }[],
-    act: () => Promise<T>,
+    action: () => Promise<T>,
   ): Promise<T | Refused> {
     const client = clientAddressOf(context)
     let bytes = 0
@@ -333,7 +333,7 @@ export class MachineService implements MachineV1Service {
     const limit = this.quotas.takeRequest(client, bytes)
     if (limit !== null) return refusedFor(new StoreRefusal(limit))
     try {
-      return await act()
+      return await action()
     } catch (error) {
       return refusedFor(error)
     } finally {

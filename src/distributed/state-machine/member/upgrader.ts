@@ -52,9 +52,9 @@ export class Upgrader {
     this.committed = raft.core.commitIndex
     const version = Math.min(...answers.map(({ machineVersion }) => machineVersion))
     if (!isReady || applier.format < 2 || applier.version === 0 || version <= applier.version) return
-    const able = answersOf(await survey(this.options, version))
-    if (able === null || this.hold !== null) return
-    const failed = able.find(({ trial }) => trial === TrialOutcome.FAILED)
+    const eligible = answersOf(await survey(this.options, version))
+    if (eligible === null || this.hold !== null) return
+    const failed = eligible.find(({ trial }) => trial === TrialOutcome.FAILED)
     const isPointless =
       failed !== undefined &&
       (failed.triedAfter === applier.commandCount || runtime.clock.now() < this.failedUntil)

@@ -92,12 +92,12 @@ export class EncodedRows {
     if (row === before) return
     const sequence = known ?? nextSequence
     undos?.push(() => {
-      this.place(sequence, key, before)
+      this.insertRow(sequence, key, before)
       this.size = size
       this.hash = hash
       this.nextSequence = nextSequence
     })
-    this.place(sequence, key, row)
+    this.insertRow(sequence, key, row)
     this.hash = (hash - hashOfRow(sequence, key, before) + hashOfRow(sequence, key, row)) | 0
     if (row === undefined) this.size--
     else if (known === undefined) {
@@ -108,7 +108,7 @@ export class EncodedRows {
 
   /** Adds a row of a snapshot. */
   load(sequence: number, key: TableKey, row: EncodedRow): void {
-    this.place(sequence, key, row)
+    this.insertRow(sequence, key, row)
     this.hash = (this.hash + hashOfRow(sequence, key, row)) | 0
     this.size++
   }
@@ -119,7 +119,7 @@ export class EncodedRows {
     return this.pages.slice()
   }
 
-  private place(sequence: number, key: TableKey, row: EncodedRow | undefined): void {
+  private insertRow(sequence: number, key: TableKey, row: EncodedRow | undefined): void {
     if (row === undefined) this.shardOf(key).delete(key)
     else this.shardOf(key).set(key, sequence)
     if (this.shards.length === 1 && this.size > UNSHARDED_ROWS_MAX) this.shard()

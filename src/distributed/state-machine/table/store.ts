@@ -77,16 +77,16 @@ export class TableStore implements StoredTable, TouchedTable, MadeTable {
   /** It leaves out the rows that cannot be stored. */
   keepRows(): () => void {
     const { rows, open } = this
-    const kept = new EncodedRows(0)
+    const retained = new EncodedRows(0)
     for (let at = rows.from(0); at !== undefined; at = rows.from(at.sequence + 1))
       try {
         const row = open.has(at.key) ? encodeRow(open.get(at.key)) : rows.rowAt(at.sequence)
-        if (row !== UNWRITTEN) kept.write(at.key, row, undefined)
+        if (row !== UNWRITTEN) retained.write(at.key, row, undefined)
       } catch {
         // The command has failed already.
       }
     return () => {
-      this.rows = kept
+      this.rows = retained
     }
   }
 

@@ -10,8 +10,8 @@ const NAME_SLOTS = 256
 const NAMES = new Array<string>(NAME_SLOTS).fill('')
 const ABSENT = [(cbor.TAG << 5) | 24, cbor.TAG_ABSENT, cbor.UNDEFINED]
 
-const malformed = (what: string): StackError =>
-  new StackError('ERR_PROTOCOL', `the bytes are not the CBOR of a plain value: ${what}`)
+const malformed = (label: string): StackError =>
+  new StackError('ERR_PROTOCOL', `the bytes are not the CBOR of a plain value: ${label}`)
 
 /** @throws StackError `ERR_PROTOCOL` */
 export function decodeValue(bytes: Uint8Array, offset = 0): unknown {

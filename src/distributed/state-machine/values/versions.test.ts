@@ -25,7 +25,7 @@ const SCRIPTS = [
 function randomValues(count: number): unknown[] {
   const random = new Prng(1)
   const pick = <T>(all: readonly T[]): T => all[random.below(all.length)]!
-  const some = <T>(most: number, make: () => T): T[] => Array.from({ length: random.below(most) }, make)
+  const some = <T>(max: number, make: () => T): T[] => Array.from({ length: random.below(max) }, make)
   const text = (): string => {
     const scripts = [pick(SCRIPTS), pick(SCRIPTS)]
     const points = some(pick([4, 70, 1_000, 5_000]), () => pick(scripts))

@@ -85,9 +85,9 @@ export class CborWriter {
   private reserve(count: number): void {
     const needed = this.length + count
     if (needed <= this.bytes.length) return
-    const most = this.limitBytes + HEAD_BYTES_MAX
-    if (needed > most) throw new TooLarge()
-    const bytes = new Uint8Array(Math.min(most, Math.max(needed, 2 * this.bytes.length)))
+    const max = this.limitBytes + HEAD_BYTES_MAX
+    if (needed > max) throw new TooLarge()
+    const bytes = new Uint8Array(Math.min(max, Math.max(needed, 2 * this.bytes.length)))
     bytes.set(this.written)
     this.bytes = bytes
     this.view = new DataView(bytes.buffer)

@@ -19,6 +19,6 @@ export function refuseBareSignal(call: string, options: unknown): void {
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` that says what is missing, unless `isGiven` */
-export function need(isGiven: boolean, what: string, hint: string): void {
-  if (!isGiven) throw new StackError('ERR_BAD_ARGUMENT', what, { hint })
+export function need(isGiven: boolean, label: string, hint: string): void {
+  if (!isGiven) throw new StackError('ERR_BAD_ARGUMENT', label, { hint })
 }

@@ -3,14 +3,14 @@ import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { StoreStatus } from '../protocol/store-types.ts'
 
-const AWAY: ReadonlySet<string> = new Set<ErrorCode>([
+const UNAVAILABLE: ReadonlySet<string> = new Set<ErrorCode>([
   ...(['ERR_HOST', 'ERR_BUSY', 'ERR_TIMED_OUT'] as const),
   ...(['ERR_CONN_REFUSED', 'ERR_CONN_RESET', 'ERR_CONN_ABORTED'] as const),
   ...(['ERR_HOST_UNREACHABLE', 'ERR_NETWORK_UNREACHABLE', 'ERR_NETWORK_DOWN'] as const),
 ])
 
 /** Refusals that are temporary. */
-const OPENED_ANEW: ReadonlySet<string> = new Set<RefusalReason>([
+const TEMPORARY_REFUSALS: ReadonlySet<string> = new Set<RefusalReason>([
   'disk-full',
   'reopening',
   'not-leader',
@@ -19,10 +19,10 @@ const OPENED_ANEW: ReadonlySet<string> = new Set<RefusalReason>([
 ])
 
 /** Whether an error means that the store is down, starting, unreachable or overloaded. */
-export const isAway = (error: unknown): boolean =>
+export const isUnavailable = (error: unknown): boolean =>
   error instanceof StoreRefusal
-    ? OPENED_ANEW.has(error.reason)
-    : error instanceof StackError && AWAY.has(error.code)
+    ? TEMPORARY_REFUSALS.has(error.reason)
+    : error instanceof StackError && UNAVAILABLE.has(error.code)
 
 export const NOT_LEADER = 'not-leader' satisfies RefusalReason
 
@@ -38,7 +38,7 @@ function reasonIn(answer: unknown): string | null {
 export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
 
 /** True for a refusal that is temporary. */
-export const isAwayReply = ({ refusal }: { readonly refusal: string }): boolean => OPENED_ANEW.has(refusal)
+export const isUnavailableReply = ({ refusal }: { readonly refusal: string }): boolean => TEMPORARY_REFUSALS.has(refusal)
 
 /**
  * Refusals of a change that the store gives only after it has found no earlier answer, and whose cause never goes away.
@@ -60,6 +60,6 @@ export const isOverLimit = (error: unknown): boolean =>
 /** @throws StoreRefusal if the refusal is temporary, or another member can answer instead */
 export function answered<T>(answer: T): T {
   const reason = reasonIn(answer)
-  if (reason !== null && OPENED_ANEW.has(reason)) throw new StoreRefusal(reason)
+  if (reason !== null && TEMPORARY_REFUSALS.has(reason)) throw new StoreRefusal(reason)
   return answer
 }

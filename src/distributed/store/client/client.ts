@@ -124,7 +124,7 @@ export interface WatchOptions extends StoreCallOptions {
 /** Maximum attempts of a transaction that keeps conflicting. */
 export const ATTEMPTS_MAX = 100
 /** Attempt number passed to the backoff, to set how long a watch pauses while its store is being reopened. */
-const AWAY_PAUSE = 10
+const UNAVAILABLE_PAUSE = 10
 /** How long one request for changes waits before it is repeated, in ms. */
 const WAIT_MS = 30_000
 
@@ -427,7 +427,7 @@ export class StoreClient {
       if (!reply.isTold) {
         const refusal = new StoreRefusal(reply.refusal, false)
         if (this.api.isAway?.(refusal) !== true) throw refusal
-        await abortable(signal, false, () => this.api.pause?.(AWAY_PAUSE))
+        await abortable(signal, false, () => this.api.pause?.(UNAVAILABLE_PAUSE))
         continue
       }
       const { next, skip, revisions } = reply.told

@@ -17,7 +17,7 @@ const RETRY_MS = 4
 export async function checkGivenAddresses({ runtime }: SocketHost, link: LeaderLink): Promise<void> {
   const { given } = link
   const isOwn = (line: MemberLine): boolean =>
-    line.stranger === null &&
+    line.foreign === null &&
     (line.isMember ||
       link.endpoints.some(endpoint => keyOfEndpoint(endpoint) === keyOfEndpoint(line.endpoint)))
   const areMostOwn = (): boolean => 2 * given.filter(isOwn).length > given.length
@@ -29,7 +29,7 @@ export async function checkGivenAddresses({ runtime }: SocketHost, link: LeaderL
     for (const line of given) if (!isOwn(line)) void line.ask()
     await delay(runtime, RETRY_MS)
   }
-  const other = given.find(line => line.stranger !== null)
+  const other = given.find(line => line.foreign !== null)
   if (other === undefined) return
   const error = mixedStores(link.endpoint, other.endpoint)
   if (other === given[0] || !areMostOwn()) throw error

@@ -17,17 +17,17 @@ export function chooseMember(
   name: MemberName,
   wording: GroupWording,
 ): MemberTold {
-  const fitting =
+  const matching =
     typeof name === 'string' ? membersCalled(members, name) : members.filter(({ id }) => id === name)
-  if (fitting.length === 0) throw new StoreRefusal('member-missing', false, wording)
-  if (fitting.length === 1) return fitting[0]!
-  const choices = fitting.map(
+  if (matching.length === 0) throw new StoreRefusal('member-missing', false, wording)
+  if (matching.length === 1) return matching[0]!
+  const choices = matching.map(
     one =>
       `${memberIdText(one.id)} (${one.name} at ${one.address}, ${one.votes ? 'has a' : 'has no'} vote${one.silent ? ', does not answer' : ''})`,
   )
   throw new StackError(
     'ERR_BAD_ARGUMENT',
-    `"${name}" fits ${fitting.length} members: ${choices.join(', ')}`,
+    `"${name}" fits ${matching.length} members: ${choices.join(', ')}`,
     {
       hint: 'nothing was changed: give the ID of one',
     },

@@ -15,7 +15,7 @@ interface GroupWaitOptions {
   readonly goal: string
   /** Whether the operation has changed the store before this wait. */
   readonly hasChanged: boolean
-  readonly words: GroupWording
+  readonly wording: GroupWording
   readonly nowMs: () => number
   readonly log: ((text: string) => void) | undefined
 }
@@ -37,7 +37,7 @@ export class GroupWait {
 
   /** @throws StackError with the obstacle's code and hint, once the wait is over */
   check({ code, message, hint }: Obstacle): void {
-    const { goal, hasChanged, log, words: wording } = this.options
+    const { goal, hasChanged, log, wording } = this.options
     const nowMs = this.options.nowMs()
     if (nowMs - this.progressMs >= TIMEOUT_MS) {
       const seconds = Math.round((nowMs - this.beganMs) / 1_000)

@@ -19,7 +19,7 @@ import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from
 import { GroupWait, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
-import { inWordsOfStore, maybeDone, withCause } from './unanswered.ts'
+import { inStoreWording, maybeDone, withCause } from './unanswered.ts'
 
 export interface GroupOptions {
   /** Aborts an operation that takes too long. */
@@ -29,12 +29,12 @@ export interface GroupOptions {
   /** Called before each request of a group from {@link Group.over}. It ends the operation by throwing. */
   readonly beforeCall?: () => void
   /** How messages speak of the group. Default: as of a store. */
-  readonly words?: GroupWording | undefined
+  readonly wording?: GroupWording | undefined
 }
 
 /** A link to the leader, such as {@link LeaderLink}. */
 export interface LeaderCaller {
-  call<T>(waitsFor: 'answer', act: (api: GroupApi) => Promise<T>): Promise<T>
+  call<T>(waitsFor: 'answer', action: (api: GroupApi) => Promise<T>): Promise<T>
   /** Pauses after a failed call, and looks up the leader meanwhile. */
   backOff(): Promise<void>
   /** The caller's monotonic clock, in ms. */
@@ -53,12 +53,12 @@ export type LinkToGroup = Pick<LeaderCaller, 'call' | 'backOff' | 'close'> &
 export class Group {
   private readonly link: LeaderCaller
   private readonly options: GroupOptions
-  private readonly words: GroupWording
+  private readonly wording: GroupWording
 
   constructor(link: LeaderCaller, options: GroupOptions = {}) {
     this.link = link
     this.options = options
-    this.words = options.words ?? STORE_GROUP
+    this.wording = options.wording ?? STORE_GROUP
   }
 
   /** Connects to the group of a store. @throws RpcError if nothing answers at `endpoint` */
@@ -70,17 +70,17 @@ export class Group {
   static over(host: SocketHost, link: LinkToGroup, options: GroupOptions = {}): Group {
     const { clock } = host.runtime
     let [answeredAt, mayHaveRun] = [clock.now(), false]
-    const call: LeaderCaller['call'] = async (waitsFor, act) => {
+    const call: LeaderCaller['call'] = async (waitsFor, action) => {
       options.beforeCall?.()
       try {
-        const answer = await link.call(waitsFor, act)
+        const answer = await link.call(waitsFor, action)
         answeredAt = clock.now()
         return answer
       } catch (error) {
         mayHaveRun ||= error instanceof RpcError && error.mayHaveRun
         throw (
-          link.otherStore(answeredAt, false, mayHaveRun, options.words) ??
-          withCause(error, link.leaderlessReason, options.words)
+          link.otherStore(answeredAt, false, mayHaveRun, options.wording) ??
+          withCause(error, link.leaderlessReason, options.wording)
         )
       }
     }
@@ -111,7 +111,7 @@ export class Group {
 
   /** Founds a new store with the contacted node as its first member. */
   found(): Promise<void> {
-    const wait = this.waitFor(`${this.words.theGroup} to be founded`)
+    const wait = this.waitFor(`${this.wording.theGroup} to be founded`)
     return Effects.of(async effects => {
       const refusal = await this.retry(wait, api => effects.note(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
@@ -140,7 +140,7 @@ export class Group {
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
   async addLearner({ address, port }: MemberAddress): Promise<MemberTold> {
-    const wait = this.waitFor(`${this.words.theGroup} to add ${address}`)
+    const wait = this.waitFor(`${this.wording.theGroup} to add ${address}`)
     let added: MemberTold | undefined
     await Effects.of(async effects => {
       await this.change(wait, effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
@@ -175,7 +175,7 @@ export class Group {
       const nowMs = this.link.nowMs()
       if (member.behind < closest.behind) closest = { behind: member.behind, atMs: nowMs }
       if (!member.silent && member.behind > 0 && nowMs - closest.atMs < COPY_MS) wait.progressed()
-      return whyNotJoined(member, this.words)
+      return whyNotJoined(member, this.wording)
     }
     await this.until(wait, obstacleIn).catch(error => {
       throw maybeDone(error)
@@ -232,7 +232,7 @@ export class Group {
       await this.request(wait, api =>
         api.changeMembers({ wish: MemberWish.LEAD_NEXT, name: '', address: '', port: 0 }),
       )
-    return chooseMember(members, member, this.words).id
+    return chooseMember(members, member, this.wording).id
   }
 
   private change(wait: GroupWait, effects: Effects, request: MemberRequest): Promise<void> {
@@ -251,7 +251,7 @@ export class Group {
       if (isDone(before)) return ''
       // An ID that is also another member's name would be ambiguous.
       const isOthersName = membersCalled(before.members, memberIdText(id)).some(one => one.id !== id)
-      const name = isOthersName ? chooseMember(before.members, id, this.words).name : memberIdText(id)
+      const name = isOthersName ? chooseMember(before.members, id, this.wording).name : memberIdText(id)
       const refusal = await effects.note(api.changeMembers({ wish, name, address: '', port: 0 }))
       if (refusal !== MISSING) return refusal
       const reported = await api.members()
@@ -264,9 +264,9 @@ export class Group {
     })
   }
 
-  /** @param act - returns a refusal; empty for none */
-  private async request(wait: GroupWait, act: (api: GroupApi) => Promise<string>): Promise<void> {
-    const refusal = await this.retry(wait, act)
+  /** @param action - returns a refusal; empty for none */
+  private async request(wait: GroupWait, action: (api: GroupApi) => Promise<string>): Promise<void> {
+    const refusal = await this.retry(wait, action)
     if (refusal !== '') throw this.refusal(refusal)
   }
 
@@ -297,30 +297,30 @@ export class Group {
     }
   }
 
-  private async retry<T>(wait: GroupWait, act: (api: GroupApi) => Promise<T>): Promise<T> {
+  private async retry<T>(wait: GroupWait, action: (api: GroupApi) => Promise<T>): Promise<T> {
     for (;;) {
       let obstacle: Obstacle
       try {
-        const answer = await this.link.call('answer', act)
+        const answer = await this.link.call('answer', action)
         if (!RETRYABLE.has(answer as string)) return answer
         obstacle = this.refusal(answer as string)
       } catch (error) {
         if (!isTemporary(error)) throw error
-        obstacle = inWordsOfStore(error, 'read', this.words) as StackError
+        obstacle = inStoreWording(error, 'read', this.wording) as StackError
       }
       await this.pause(wait, obstacle)
     }
   }
 
   private refusal(message: string): StoreRefusal {
-    return new StoreRefusal(message, undefined, this.words)
+    return new StoreRefusal(message, undefined, this.wording)
   }
 
   private waitFor(goal: string, hasChanged = false): GroupWait {
     return new GroupWait({
       goal,
       hasChanged,
-      words: this.words,
+      wording: this.wording,
       nowMs: () => this.link.nowMs(),
       log: this.options.log,
     })

@@ -15,7 +15,7 @@ export interface MemberAddress {
 }
 
 /** Another store that was found at an address. */
-export interface Stranger {
+export interface ForeignStore {
   readonly endpoint: MemberAddress
   readonly cluster: bigint
   /**
@@ -42,7 +42,7 @@ export const usedAfterMove = (used: readonly bigint[], successor: bigint): reado
 const LOADED_REVISION = 1_000_000n
 
 /** Asks another store how it is related to the client's. @param used - ids of the stores that the client has used */
-export async function kindOf(api: StoreV1Client, used: readonly bigint[]): Promise<Stranger['kind']> {
+export async function kindOf(api: StoreV1Client, used: readonly bigint[]): Promise<ForeignStore['kind']> {
   const [predecessors, { keys, compacted }] = await Promise.all([
     api.predecessors().catch(refuseIfOld('another store at that address')),
     api.status(),
@@ -92,7 +92,7 @@ export class OtherStore extends StoreRefusal {
   /** @param mayHaveRun - whether the client's own store may have acted on the call */
   constructor(
     own: bigint,
-    { endpoint, cluster }: Omit<Stranger, 'kind'>,
+    { endpoint, cluster }: Omit<ForeignStore, 'kind'>,
     mayHaveRun: boolean,
     wording = STORE_GROUP,
   ) {

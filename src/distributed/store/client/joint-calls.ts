@@ -21,7 +21,7 @@ import { stopIfAborted } from './abortable.ts'
 import { answered, NOT_LEADER } from './away.ts'
 import type { JointApi } from './joint-api.ts'
 import type { LeaderLink, MemberAddress } from './leader-link.ts'
-import { inWordsOfStore, withCause } from './unanswered.ts'
+import { inStoreWording, withCause } from './unanswered.ts'
 
 /** Age at which an introduction is repeated, in ms. Its reply must name a decision that the store still remembers. */
 const INTRODUCED_MS = 5_000
@@ -34,7 +34,7 @@ const REPLY_SHARE = 0.75
 
 /** Repeats calls that change nothing, while the store is away. */
 interface Reader {
-  reads<T>(act: () => Promise<T>): Promise<T>
+  reads<T>(action: () => Promise<T>): Promise<T>
 }
 
 interface Introduced {
@@ -111,8 +111,8 @@ export class JointCalls implements JointApi {
         }
         const isUnsent = error instanceof RpcError && error.outcome === 'refused' && link.endpoints.length > 1
         const isElsewhere = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
-        if (!isElsewhere || !this.mayGoOn(end))
-          throw inWordsOfStore(link.isClosed ? error : withCause(error, link.leaderlessReason), 'change')
+        if (!isElsewhere || !this.mayContinue(end))
+          throw inStoreWording(link.isClosed ? error : withCause(error, link.leaderlessReason), 'change')
         await link.backOff(moves)
       }
     }
@@ -122,7 +122,7 @@ export class JointCalls implements JointApi {
     return (end - this.now) / 1_000
   }
 
-  private mayGoOn(end: Instant): boolean {
+  private mayContinue(end: Instant): boolean {
     return this.now < end && !this.link.isClosed && this.host.runtime.gone === null
   }
 
@@ -149,7 +149,7 @@ export class JointCalls implements JointApi {
       ...others.map(other => () => other.decisionOf(request.id)),
     ])
     let decision: Outcome | null = null
-    while (decision === null && this.mayGoOn(end)) {
+    while (decision === null && this.mayContinue(end)) {
       for (const ask of idle)
         void ask().then(outcome => {
           if (outcome === Outcome.COMMITTED || outcome === Outcome.ABORTED) decision ??= outcome

@@ -2,7 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { isAway } from './away.ts'
+import { isUnavailable } from './away.ts'
 import { type StoreApi, StoreClient } from './client.ts'
 import { connectStore, type StoreConnectOptions } from './remote.ts'
 
@@ -10,7 +10,7 @@ import { connectStore, type StoreConnectOptions } from './remote.ts'
 const RETRY_MS = 500
 
 /** @param onFailed - called once, with the reason why the store could not be reached */
-export function lateStore(
+export function lazyStore(
   host: SocketHost,
   options: StoreConnectOptions,
   onFailed: (error: unknown) => void,
@@ -51,7 +51,7 @@ export function lateStore(
     together: async argument => (await connected).together(argument),
     among: async argument => (await connected).among(argument),
     pause: async attempt => (await connected).pause?.(attempt),
-    isAway,
+    isAway: isUnavailable,
     roundTripMs: () => api?.roundTripMs?.() ?? 0,
     // No lease exists before the store is reached.
     onReplaced: listener => api?.onReplaced?.(listener) ?? (() => {}),
@@ -94,7 +94,7 @@ export class SharedStore {
     const { promise, resolve: onFailed } = Promise.withResolvers<unknown>()
     this.failure = promise
     this.host = host
-    this.owned = lateStore(host, storeAt(addresses, port), onFailed)
+    this.owned = lazyStore(host, storeAt(addresses, port), onFailed)
     this.client = new StoreClient({ ...this.owned.api, close() {} })
   }
 

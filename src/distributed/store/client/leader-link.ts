@@ -20,7 +20,7 @@ import { formatEndpoint, kindOf, type MemberAddress, OtherStore, usedAfterMove }
 import { Leaderless, type LeaderlessReason } from './leaderless.ts'
 import { type GroupProgram, keyOfEndpoint, type LineOwner, MemberLine } from './member-line.ts'
 import { SuccessorSearch } from './successor-search.ts'
-import { inWordsOfStore } from './unanswered.ts'
+import { inStoreWording } from './unanswered.ts'
 
 export type { MemberAddress }
 
@@ -32,7 +32,7 @@ export type { MemberAddress }
 const SILENCE_MS = { answer: 10, change: 1_000 } as const
 const SILENCE_MS_MAX = 2_000
 /** Interval between queries for the leader while there is none. */
-const ASK_AGAIN_MS = 4
+const REQUERY_MS = 4
 /** Delay between attempts to reach the only member, or an address that has none, in ms. */
 const RETRY_MS = 100
 /** Interval at which the leader is asked for the members, so that an idle client keeps up with their changes, in ms. */
@@ -58,7 +58,7 @@ export interface LeaderLinkOptions {
 const STORE_PROGRAM: GroupProgram<StoreV1Client> = {
   apiOf: rpc => new StoreV1Client(rpc),
   kindOf,
-  reword: error => inWordsOfStore(error, 'read'),
+  reword: error => inStoreWording(error, 'read'),
 }
 
 export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwner<Api> {
@@ -78,7 +78,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private readonly search: SuccessorSearch<Api>
   private readonly detour: Detour<Api>
   private readonly lines = new Map<string, MemberLine<Api>>()
-  private readonly linesApart = new Set<MemberLine<Api>>()
+  private readonly pinnedLines = new Set<MemberLine<Api>>()
   /** The addresses that the link was made with. They are never forgotten. */
   readonly given: readonly MemberLine<Api>[]
   /** The members in the leader's last answer, or in a follower's before that. */
@@ -213,13 +213,13 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** Calls the member that leads. */
-  async call<T>(waitsFor: WaitsFor, act: (api: Api) => Promise<T>): Promise<T> {
+  async call<T>(waitsFor: WaitsFor, action: (api: Api) => Promise<T>): Promise<T> {
     const { current, now: began } = this
     if (this.waiting.answer + this.waiting.change === 0) this.repliedAt = began
     this.waiting[waitsFor]++
     if (this.lines.size > 1) this.arm()
     try {
-      const answer = await act(current.api)
+      const answer = await action(current.api)
       this.repliedAt = this.now
       this.slowness = 1
       this.search.end()
@@ -234,14 +234,14 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** Calls the member that leads now, on a connection that a switch to another leader does not end. */
-  async callApart<T>(act: (api: Api) => Promise<T>): Promise<T> {
+  async callPinned<T>(action: (api: Api) => Promise<T>): Promise<T> {
     const line = new MemberLine(this.host, this.endpoint, this, this.current.relay)
     if (this.isClosed) line.close()
-    this.linesApart.add(line)
+    this.pinnedLines.add(line)
     try {
-      return await act(line.api)
+      return await action(line.api)
     } finally {
-      this.linesApart.delete(line)
+      this.pinnedLines.delete(line)
       line.close()
     }
   }
@@ -295,7 +295,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
       this.onFound = resolve
       for (const line of this.lines.values()) void line.ask()
       if (this.current.relay !== null) void this.current.ask()
-      void delay(this.host.runtime, ASK_AGAIN_MS).then(() => resolve(false))
+      void delay(this.host.runtime, REQUERY_MS).then(() => resolve(false))
     }).finally(() => {
       this.finding = null
     })
@@ -382,7 +382,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
       this.isClosed || missed.relay !== null ? null : this.search.successorAfterMiss(missed, this.now)
     if (successor === null) return
     if (successor === 'undecided') return this.keepRefreshing()
-    this.used = usedAfterMove(this.used, successor.stranger!.cluster)
+    this.used = usedAfterMove(this.used, successor.foreign!.cluster)
     this.term = 0
     this.members = []
     this.leaderless = new Leaderless()
@@ -408,8 +408,8 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     mayHaveRun: boolean,
     wording?: GroupWording,
   ): OtherStore | null {
-    const stranger = this.search.strangerInstead(since, isLast)
-    return stranger && new OtherStore(this.cluster, stranger, mayHaveRun, wording)
+    const foreign = this.search.foreignStoreInstead(since, isLast)
+    return foreign && new OtherStore(this.cluster, foreign, mayHaveRun, wording)
   }
 
   /**
@@ -427,7 +427,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (current.isRefused && this.isMissing) await delay(this.host.runtime, current.restMs)
     else if (this.lines.size === 1 || current.isRefused) await delay(this.host.runtime, RETRY_MS)
     else if (this.detour.isNeeded) await delay(this.host.runtime, RETRY_MS)
-    else if (isFound) await delay(this.host.runtime, ASK_AGAIN_MS)
+    else if (isFound) await delay(this.host.runtime, REQUERY_MS)
   }
 
   close(): void {
@@ -435,6 +435,6 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.host.runtime.timers.cancel(this.timer)
     this.host.runtime.timers.cancel(this.refreshing)
     this.detour.end(null)
-    for (const line of [this.current, ...this.lines.values(), ...this.linesApart]) line.close()
+    for (const line of [this.current, ...this.lines.values(), ...this.pinnedLines]) line.close()
   }
 }

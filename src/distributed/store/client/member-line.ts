@@ -8,7 +8,7 @@ import { type RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { MemberStage, type MembersTold, type StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi, GroupApiOf } from '../replication/group-api.ts'
-import { type MemberAddress, notMember, type Stranger } from './identity.ts'
+import { type MemberAddress, notMember, type ForeignStore } from './identity.ts'
 
 /** Least time after which an unanswered query is repeated on a new connection, in ms. */
 const REDIAL_MS = 250
@@ -29,7 +29,7 @@ const RESOLVE_MS = 5_000
 export interface GroupProgram<Api extends GroupApi> {
   readonly apiOf: GroupApiOf<Api>
   /** Asks another group how it is related to the client's. Without it, no group has a successor. */
-  kindOf?(api: Api, used: readonly bigint[]): Promise<Stranger['kind']>
+  kindOf?(api: Api, used: readonly bigint[]): Promise<ForeignStore['kind']>
   /** Rewords the error of a first connection. */
   readonly reword?: (error: unknown) => unknown
 }
@@ -72,7 +72,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   /** When the address last turned out to have no member of the store; null if it has answered since, or may be one. */
   missedAt: Instant | null = null
   /** The other store that answered then. */
-  stranger: Stranger | null = null
+  foreign: ForeignStore | null = null
   /** When a server that may be a member last answered here. */
   answeredAt: Instant | null = null
   /** Whether that server was certainly a member. */
@@ -184,18 +184,18 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
     this.answeredAt = this.now
     this.unansweredFrom = null
     this.isMember = isMember
-    this.missedAt = this.stranger = null
+    this.missedAt = this.foreign = null
     if (isMember) this.refusals = 0
   }
 
   /** @param askedAt - since when the address has been silent */
-  private noteMiss(stranger: Stranger | null, askedAt = this.now): void {
+  private noteMiss(foreign: ForeignStore | null, askedAt = this.now): void {
     const isNew = this.missedAt === null || askedAt > after(this.missedAt, milliseconds(UNASKED_MS))
     if (isNew || askedAt < this.absentFrom)
       this.absentFrom = Math.max(askedAt, this.answeredAt ?? 0) as Instant
     this.missedAt = this.now
     this.isMember = false
-    this.stranger = stranger
+    this.foreign = foreign
     this.owner.onMiss(this)
   }
 
@@ -307,7 +307,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   reset(): void {
     this.drop()
     this.refusals = 0
-    this.missedAt = this.stranger = null
+    this.missedAt = this.foreign = null
   }
 
   close(): void {

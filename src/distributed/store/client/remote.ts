@@ -17,7 +17,7 @@ import type {
 } from '../protocol/store-types.ts'
 import { abortable, signalOf, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
-import { answered, isAway } from './away.ts'
+import { answered, isUnavailable } from './away.ts'
 import { StoreClient } from './client.ts'
 import { checkGivenAddresses } from './given-places.ts'
 import { JointCalls } from './joint-calls.ts'
@@ -77,7 +77,7 @@ export const connectStore = async (host: SocketHost, options: StoreConnectOption
 export interface StoreConnection {
   readonly client: StoreClient
   /** Calls the current leader, and retries while there is none. Only for calls that are safe to repeat. */
-  readonly ask: <T>(act: (api: StoreV1Client) => Promise<T>) => Promise<T>
+  readonly ask: <T>(action: (api: StoreV1Client) => Promise<T>) => Promise<T>
   /** Disconnects at once. The store's state for this client expires a little later. */
   readonly abandon: () => void
 }
@@ -98,14 +98,14 @@ export async function connectToStore(
   const link = await LeaderLink.connect(host, endpoints, only === undefined ? {} : { cluster: only })
   const changes: SentChanges = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
   const { cluster, name } = await firstStatus(host, link, changes, only === undefined, options)
-  const sure = <T>(act: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
-    changes.untilBack(async () => answered(await link.call('answer', act)), asked)
+  const sure = <T>(action: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
+    changes.retryUntilAvailable(async () => answered(await link.call('answer', action)), asked)
   const refusable = refusableCalls(link, changes)
   const calls = {
     txn: (change: Change) => changes.do(change),
     // Retrying is safe: if a grant's reply was lost, that lease expires by itself.
     grant: (request: GrantRequest) =>
-      changes.untilBack(async isUnsure => {
+      changes.retryUntilAvailable(async isUnsure => {
         stopIfAborted(request)
         const reply = answered(await link.call('answer', api => api.grant(request)))
         if (isUnsure && !reply.isGranted) throw new StoreRefusal(reply.refusal)
@@ -113,7 +113,7 @@ export async function connectToStore(
       }, 'lease'),
     renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
     release: (holder: Holder) =>
-      changes.untilBack(async isUnsure => {
+      changes.retryUntilAvailable(async isUnsure => {
         const refusal = answered(await link.call('answer', api => api.release(holder)))
         // Unless the store knows the outcome, an earlier attempt may have been the end of the lease.
         const isOpen = isUnsure && refusal !== '' && refusal !== ('rolled-back' satisfies RefusalReason)
@@ -141,7 +141,7 @@ export async function connectToStore(
       const { runtime } = host
       return delay(runtime, 1 + runtime.random.below(backoff(1, PAUSE_MS_MAX, attempt)))
     },
-    isAway: (error: unknown) => host.runtime.gone === null && isAway(error),
+    isUnavailable: (error: unknown) => host.runtime.gone === null && isUnavailable(error),
     roundTripMs: () => link.roundTripMs,
     onReplaced: (listener: () => void) => {
       link.onReplaced.add(listener)
@@ -165,12 +165,12 @@ export async function connectToStore(
 const refusableCalls =
   (link: LeaderLink, changes: SentChanges) =>
   (
-    act: (api: StoreV1Client) => Promise<string>,
+    action: (api: StoreV1Client) => Promise<string>,
     asked: AskedFor,
     ifRepeated?: RefusalReason,
   ): Promise<string> =>
-    changes.untilBack(async isUnsure => {
-      const answer = answered(await link.call('answer', act))
+    changes.retryUntilAvailable(async isUnsure => {
+      const answer = answered(await link.call('answer', action))
       if (answer === '' || !isUnsure) return answer
       const refusal = new StoreRefusal(answer)
       if (refusal.reason === ifRepeated) return ''

@@ -41,7 +41,7 @@ export interface GroupAccess {
   readonly port: number
   connect(endpoint: MemberAddress): Promise<LinkToGroup>
   /** Default: those for a store. */
-  readonly words?: GroupWording
+  readonly wording?: GroupWording
 }
 
 /**
@@ -153,15 +153,15 @@ export class ReplicaGroup {
     call: string,
     options: StoreCallOptions,
     changes: boolean,
-    act: (group: Group) => Promise<T>,
+    action: (group: Group) => Promise<T>,
   ): Promise<T> {
     checkOptions(call, options, ['signal'])
     const beforeCall = (): void => {
       stopIfAborted(options)
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the connection to the group is closed')
     }
-    const group = Group.over(this.host, this.link, { beforeCall, words: this.kind.words })
-    return abortable(options.signal, changes, () => act(group))
+    const group = Group.over(this.host, this.link, { beforeCall, wording: this.kind.wording })
+    return abortable(options.signal, changes, () => action(group))
   }
 }
 

@@ -11,11 +11,11 @@ import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
-import { answered, isAway, isAwayReply, isNotLeading, isOverLimit, isPermanent, NOT_LEADER } from './away.ts'
+import { answered, isUnavailable, isUnavailableReply, isNotLeading, isOverLimit, isPermanent, NOT_LEADER } from './away.ts'
 import type { StoreClient } from './client.ts'
 import { gatheringWith, hitLocks, type Replies } from './gathered.ts'
 import type { LeaderLink } from './leader-link.ts'
-import { type AskedFor, inWordsOfStore, notDone, withCause } from './unanswered.ts'
+import { type AskedFor, inStoreWording, notDone, withCause } from './unanswered.ts'
 
 /** How long the store keeps the answers for an idle client. */
 const SESSION_MS = 60_000
@@ -27,7 +27,7 @@ const FINAL: readonly string[] = ['ERR_BAD_ARGUMENT'] satisfies ErrorCode[]
 const isUnanswered = (error: unknown): boolean =>
   error instanceof RpcError && error.outcome !== 'answered' && !FINAL.includes(error.code)
 
-export const isTemporary = (error: unknown): boolean => isAway(error) || isUnanswered(error)
+export const isTemporary = (error: unknown): boolean => isUnavailable(error) || isUnanswered(error)
 
 /** A limit is thrown only for a repeated change, whose outcome a later attempt can still learn. */
 const mayRepeatChange = (error: unknown): boolean => isTemporary(error) || isOverLimit(error)
@@ -121,7 +121,7 @@ export class SentChanges {
       return replies.map((reply, at) => {
         if (reply.isDone) return reply
         if (hitLocks(reply)) return retry(at, null)
-        return isAwayReply(reply) ? retry(at, new StoreRefusal(reply.refusal)) : last(reply, at)
+        return isUnavailableReply(reply) ? retry(at, new StoreRefusal(reply.refusal)) : last(reply, at)
       })
     } catch (error) {
       return changes.map((_, at) => retry(at, error))
@@ -140,16 +140,16 @@ export class SentChanges {
     return { cluster, session: lease.grant.lease, first, end: this.end, moves, isSecond }
   }
 
-  /** Sends the change at this place of a call by itself. @param failure - see {@link goOn} */
+  /** Sends the change at this place of a call by itself. @param failure - see {@link resume} */
   private untilDone(change: Change, sending: Sending, at: number, failure: unknown): Promise<TxnReply> {
     const send: Attempt<TxnReply> = isUnsure => {
-      // A restored store does not know the session. `goOn` comes here then only if no attempt can have run.
+      // A restored store does not know the session. `resume` comes here then only if no attempt can have run.
       if (this.link.cluster !== sending.cluster)
         return Promise.resolve({ isDone: false, refusal: SESSION_LOST })
       const sent = this.send(numbered(change, sending, at, this.oldest), change)
       return isUnsure ? sent.then(reply => this.conclusive(reply, sending)) : sent
     }
-    return this.goOn(send, sending.end, mayRepeatChange, failure, sending.moves, 'change', sending.cluster)
+    return this.resume(send, sending.end, mayRepeatChange, failure, sending.moves, 'change', sending.cluster)
   }
 
   /** @throws StoreRefusal if the reply to a repeated change does not show what became of the earlier attempts */
@@ -185,10 +185,10 @@ export class SentChanges {
   }
 
   /** Makes a call that must not run twice. Retries only if the contacted member is not the leader. */
-  async untilLed<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
-    return this.untilBack(
+  async untilLed<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    return this.retryUntilAvailable(
       async () => {
-        const answer = await this.link.call('answer', act)
+        const answer = await this.link.call('answer', action)
         if (isNotLeading(answer)) throw new StoreRefusal(NOT_LEADER)
         return answer
       },
@@ -213,13 +213,13 @@ export class SentChanges {
    * @throws the error of an attempt that may have taken effect, if there was one, since a later refusal does not rule
    * that out
    */
-  untilBack<T>(act: Attempt<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
-    return this.goOn(act, this.end, mayRepeat, null, this.link.moves, asked)
+  retryUntilAvailable<T>(action: Attempt<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
+    return this.resume(action, this.end, mayRepeat, null, this.link.moves, asked)
   }
 
-  /** Like {@link untilBack}, for read-only calls. */
-  reads<T>(act: () => Promise<T>, waitMs = 0): Promise<T> {
-    return this.goOn(act, after(this.end, milliseconds(waitMs)), isTemporary, null, this.link.moves, 'read')
+  /** Like {@link retryUntilAvailable}, for read-only calls. */
+  reads<T>(action: () => Promise<T>, waitMs = 0): Promise<T> {
+    return this.resume(action, after(this.end, milliseconds(waitMs)), isTemporary, null, this.link.moves, 'read')
   }
 
   /** The deadline for a change that starts now. */
@@ -231,8 +231,8 @@ export class SentChanges {
    * @param failure - error of the attempt just made; null if there was no attempt
    * @param movesBefore - the link's `moves` when that attempt began
    */
-  private async goOn<T>(
-    act: Attempt<T>,
+  private async resume<T>(
+    action: Attempt<T>,
     end: Instant,
     mayRepeat: (error: unknown) => boolean,
     failure: unknown,
@@ -245,7 +245,7 @@ export class SentChanges {
     for (let moves = movesBefore; ; moves = this.link.moves, last = null)
       try {
         if (last !== null) throw last
-        return await act(unsure !== null)
+        return await action(unsure !== null)
       } catch (error) {
         if (error instanceof StackError && error.mayHaveRun) unsure = error
         const { gone, clock } = this.host.runtime
@@ -254,7 +254,7 @@ export class SentChanges {
           : null
         if (other !== null) throw other
         if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= end)
-          throw inWordsOfStore(
+          throw inStoreWording(
             this.link.isClosed || gone !== null
               ? (unsure ?? error)
               : withCause(unsure ?? error, this.link.leaderlessReason),
@@ -263,7 +263,7 @@ export class SentChanges {
         await this.link.backOff(moves)
         // The backup may have the change, and a restored store cannot tell.
         if (unsure !== null && asked === 'change' && this.link.cluster !== cluster)
-          throw inWordsOfStore(unsure, asked)
+          throw inStoreWording(unsure, asked)
       }
   }
 

@@ -4,7 +4,7 @@
  */
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { GroupApi } from '../replication/group-api.ts'
-import { ABSENT_MS, type Stranger } from './identity.ts'
+import { ABSENT_MS, type ForeignStore } from './identity.ts'
 import type { MemberLine } from './member-line.ts'
 
 /** Time without an answer of the successor after which a search begins anew, in ms. */
@@ -34,7 +34,7 @@ export class SuccessorSearch<Api extends GroupApi> {
   successorAfterMiss(missed: MemberLine<Api>, now: Instant): MemberLine<Api> | 'undecided' | null {
     const { seen } = this
     const lines = [...this.lines.values()]
-    const successor = [missed, ...lines].find(line => line.stranger?.kind === 'successor')
+    const successor = [missed, ...lines].find(line => line.foreign?.kind === 'successor')
     if (successor === undefined || !this.followsSuccessors) return null
     // The results of an earlier search say nothing about the members now.
     const isSameSearch = seen !== null && now < after(seen.at, milliseconds(SEARCH_GAP_MS))
@@ -43,7 +43,7 @@ export class SuccessorSearch<Api extends GroupApi> {
     this.seen = { since, at: successor.missedAt! }
     // Members that restart refuse connections for a moment, and there is no way back from a successor.
     const isGone = (line: MemberLine<Api>): boolean =>
-      line.stranger?.cluster === successor.stranger!.cluster || line.absentMs >= ABSENT_MS
+      line.foreign?.cluster === successor.foreign!.cluster || line.absentMs >= ABSENT_MS
     if (!this.isMissingSince(since) || !lines.every(isGone)) return 'undecided'
     this.end()
     return successor
@@ -59,12 +59,12 @@ export class SuccessorSearch<Api extends GroupApi> {
    * @param since - when the call began
    * @param isLast - the call has no time left, so addresses that are silent and stores that are empty count too
    */
-  strangerInstead(since: Instant, isLast: boolean): Stranger | null {
+  foreignStoreInstead(since: Instant, isLast: boolean): ForeignStore | null {
     const lines = [...this.lines.values()]
-    const strangers = lines.flatMap(({ stranger, missedAt }) =>
-      stranger && missedAt! >= since ? [stranger] : [],
+    const strangers = lines.flatMap(({ foreign, missedAt }) =>
+      foreign && missedAt! >= since ? [foreign] : [],
     )
-    const awaits = (awaited: Stranger['kind']): boolean =>
+    const awaits = (awaited: ForeignStore['kind']): boolean =>
       this.followsSuccessors && strangers.some(({ kind }) => kind === awaited)
     if (strangers.length === 0 || awaits('successor') || awaits('loading')) return null
     const isLost = isLast

@@ -34,7 +34,7 @@ class NoLeader extends StoreRefusal {
   override readonly hint: string
   readonly shortfall: LeaderlessReason
 
-  constructor({ told: message, mayHaveRun, words: wording }: StoreRefusal, reason: LeaderlessReason) {
+  constructor({ told: message, mayHaveRun, wording }: StoreRefusal, reason: LeaderlessReason) {
     super(message, mayHaveRun, wording)
     this.shortfall = reason
     this.message = lacks(wording)[reason]
@@ -86,7 +86,7 @@ export const maybeDone = (error: unknown): unknown => withOutcome(error, true)
 function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
   if (!(error instanceof StackError) || error.mayHaveRun === mayHaveRun) return error
   if (error instanceof StoreRefusal) {
-    const copy = new StoreRefusal(error.told, mayHaveRun, error.words)
+    const copy = new StoreRefusal(error.told, mayHaveRun, error.wording)
     if (error instanceof NoLeader) return new NoLeader(copy, error.shortfall)
     // A subclass has a more specific message.
     if (error.constructor === StoreRefusal) return copy
@@ -101,15 +101,15 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
 }
 
 /** Rewords an RPC error in terms of the store. A read is never reported as possibly done. */
-export function inWordsOfStore(error: unknown, asked: AskedFor, wording = STORE_GROUP): unknown {
+export function inStoreWording(error: unknown, asked: AskedFor, wording = STORE_GROUP): unknown {
   const reworded = error instanceof RpcError ? reword(error, asked, wording) : error
   return asked === 'read' ? notDone(reworded) : reworded
 }
 
 function reword(error: RpcError, asked: AskedFor, wording: GroupWording): RpcError {
   const { outcome, code, status, fault, versions, cause, mayHaveRun } = error
-  const why = error.why(wording.theGroup)
-  const message = outcome === 'unknown' ? `${wording.theGroup} did not answer: ${why}` : why
+  const reason = error.why(wording.theGroup)
+  const message = outcome === 'unknown' ? `${wording.theGroup} did not answer: ${reason}` : reason
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
     mayHaveRun && asked !== 'read'

@@ -28,7 +28,7 @@ import {
   type TxnDone,
   type TxnReply,
 } from '../protocol/store-types.ts'
-import { txnWords } from '../server/marks.ts'
+import { txnLabel } from '../server/marks.ts'
 import type { Store } from '../server/store.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { txnName } from '../state/state.ts'
@@ -79,7 +79,7 @@ export class Coordinator {
     this.watcher?.mark(
       txnMark(
         id,
-        `coordinates "${txnWords(own.txn).text}", and asks ${addressesOf(parts.map(({ store }) => store))} to prepare`,
+        `coordinates "${txnLabel(own.txn).text}", and asks ${addressesOf(parts.map(({ store }) => store))} to prepare`,
         'asked',
       ),
     )

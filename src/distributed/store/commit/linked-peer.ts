@@ -68,14 +68,14 @@ export class LinkedPeer implements StorePeer {
     for (const endpoint of endpoints) this.link.learn(endpoint)
   }
 
-  private async ask<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+  private async ask<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
     const { link, time } = this
     const began = time.clock.now()
     for (;;) {
       const { moves } = link
       this.usedAt = time.clock.now()
       try {
-        return answered(await link.call('answer', act))
+        return answered(await link.call('answer', action))
       } catch (error) {
         const hints = this.addresses.hints()
         this.learn(hints)

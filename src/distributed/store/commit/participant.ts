@@ -104,7 +104,7 @@ export class Participant {
    * Queries the coordinators of all undecided transactions concurrently, and applies their decisions. Called
    * periodically.
    */
-  askAgain(): void {
+  retry(): void {
     const { prepared, decided } = this.options.store().joint
     const byCluster = new Map<bigint, Question[]>()
     const ask = (question: Question): void => {
@@ -143,10 +143,10 @@ export class Participant {
   private markBlocked({ id, coordinator: { address }, others }: Question): void {
     const watcher = this.options.marks?.watcher
     if (watcher == null || this.options.store().joint.outcomeOf(id) !== null) return
-    const why = `${address} gives no decision${others.length > 0 ? ', and no other participant has one' : ''}`
+    const reason = `${address} gives no decision${others.length > 0 ? ', and no other participant has one' : ''}`
     const cause = `voted ${this.options.store().cluster}`
     watcher.mark({
-      ...txnMark(id, `is blocked with its keys locked: ${why}`, 'blocked', [cause]),
+      ...txnMark(id, `is blocked with its keys locked: ${reason}`, 'blocked', [cause]),
       misses: address,
     })
   }

@@ -213,10 +213,10 @@ export class CommitPeers {
   }
 
   /** Does nothing if the link fails, or this member stops leading meanwhile. */
-  private withPeer(cluster: bigint, act: (peer: LinkedPeer) => void): void {
+  private withPeer(cluster: bigint, action: (peer: LinkedPeer) => void): void {
     this.peers
       .get(cluster)
-      ?.then(act)
+      ?.then(action)
       .catch(() => {})
   }
 

@@ -22,7 +22,7 @@ export interface SiteMachine {
    * Called after a period without messages.
    * @param reached - the sites that answer; only three-phase commit uses this
    */
-  goOn(reached: SiteSet): readonly Outgoing[]
+  resume(reached: SiteSet): readonly Outgoing[]
 }
 
 /** A protocol by which stores decide among themselves. */
@@ -37,7 +37,7 @@ export interface SiteProtocol {
 export interface SiteRules<S, M> {
   begin(site: S): SiteStep<S, M>
   receive(site: S, envelope: Envelope<M>): SiteStep<S, M>
-  goOn(site: S, reached: SiteSet): SiteStep<S, M>
+  resume(site: S, reached: SiteSet): SiteStep<S, M>
   kept(site: S): SiteRecord
   write(message: M): SiteBody
   /** @returns null for a message that is invalid in this protocol */
@@ -68,8 +68,8 @@ export class RuledSite<S extends { readonly self: number }, M> implements SiteMa
       : this.take(this.rules.receive(this.site, { from, to: this.site.self, message }))
   }
 
-  goOn(reached: SiteSet): readonly Outgoing[] {
-    return this.take(this.rules.goOn(this.site, reached))
+  resume(reached: SiteSet): readonly Outgoing[] {
+    return this.take(this.rules.resume(this.site, reached))
   }
 
   private take({ site, sendAfterKept }: SiteStep<S, M>): readonly Outgoing[] {
@@ -83,7 +83,7 @@ export const NOTHING: SiteBody = { kind: '', phase: '', round: 0, attempt: 0 }
 const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
   begin: e3pc.begin,
   receive: e3pc.receive,
-  goOn: e3pc.elect,
+  resume: e3pc.elect,
   kept: ({ kept: stored }) => stored,
   write: message => {
     if (message.kind !== 'late') return { ...NOTHING, ...message }

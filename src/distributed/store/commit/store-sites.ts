@@ -256,11 +256,11 @@ export class StoreSites {
   /** @param cause - name of the mark that caused the step; null if there is none */
   private async step(
     live: Live,
-    act: (machine: SiteMachine) => readonly Outgoing[],
+    action: (machine: SiteMachine) => readonly Outgoing[],
     cause: string | null,
     change: Change | null = null,
   ): Promise<void> {
-    const step = live.last.then(() => this.take(live, act, cause, change))
+    const step = live.last.then(() => this.take(live, action, cause, change))
     live.last = step.catch(() => {})
     return step
   }
@@ -268,7 +268,7 @@ export class StoreSites {
   /** Makes a step durable, then sends its messages. */
   private async take(
     live: Live,
-    act: (machine: SiteMachine) => readonly Outgoing[],
+    action: (machine: SiteMachine) => readonly Outgoing[],
     cause: string | null,
     change: Change | null,
   ): Promise<void> {
@@ -276,12 +276,12 @@ export class StoreSites {
     if (!this.isCurrent(live)) throw new StoreRefusal('not-leader')
     const before = live.machine.kept
     const isNew = before.phase === 'idle'
-    let outgoing = act(live.machine)
+    let outgoing = action(live.machine)
     try {
       if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
         // Repeat the step, this time voting no.
         live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
-        outgoing = act(live.machine)
+        outgoing = action(live.machine)
       }
       if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
       if (isNew && isOver(live)) await this.refuse(live)
@@ -350,7 +350,7 @@ export class StoreSites {
     return {
       id,
       participant: cluster,
-      coordinator: togetherOf(sites),
+      coordinator: placeholderCoordinator(sites),
       others: [],
       change,
       atMs,
@@ -406,7 +406,7 @@ export class StoreSites {
     for (const live of this.live.values())
       if (isOver(live)) void this.sendOutcome(live)
       // Randomize, so that sites do not all take over at once: each new coordinator preempts the previous one.
-      else if (this.isStalled(live) && random.below(2) === 0) void this.goOn(live).catch(() => {})
+      else if (this.isStalled(live) && random.below(2) === 0) void this.resume(live).catch(() => {})
   }
 
   private isStalled({ receivedAt, expectsUntil, voting }: Live): boolean {
@@ -414,13 +414,13 @@ export class StoreSites {
     return voting === 0 && now >= expectsUntil && now >= after(receivedAt, milliseconds(SILENCE_MS))
   }
 
-  private async goOn(live: Live): Promise<void> {
+  private async resume(live: Live): Promise<void> {
     const isRelying = live.about.protocol === CommitProtocol.THREE_PHASE
     const reached = isRelying ? await this.reach(live) : 0
     const { clock, marks } = this.options
     const watcher = isOver(live) ? null : marks?.watcher
     watcher?.mark(silenceMark(live.about, Math.round((clock.now() - live.receivedAt) / 1_000), reached))
-    await this.step(live, machine => machine.goOn(reached), watcher ? silenceStep(live.about.self) : null)
+    await this.step(live, machine => machine.resume(reached), watcher ? silenceStep(live.about.self) : null)
   }
 
   /** The sites that do not know the decision of a transaction that has ended here. */
@@ -439,7 +439,7 @@ export class StoreSites {
           (await Promise.race([this.timed(live, this.answers(storeAddress)), this.pause(probeMs)])),
       ),
     )
-    return setOf(...answers.flatMap((isThere, at) => (isThere ? [at] : []))) & ~live.restarted
+    return setOf(...answers.flatMap((exists, at) => (exists ? [at] : []))) & ~live.restarted
   }
 
   private async answers(storeAddress: StorePlace): Promise<boolean> {
@@ -460,7 +460,7 @@ const isSame = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
   a.phase === b.phase && a.elected === b.elected && a.attempt === b.attempt
 
 /** Builds a placeholder coordinator for a transaction that has none. Its cluster is 0, so it is never queried. */
-function togetherOf(sites: readonly StorePlace[]): StorePlace {
+function placeholderCoordinator(sites: readonly StorePlace[]): StorePlace {
   const name = sites.map(site => site.name).join(', ')
   return { cluster: 0n, name: name.length > 60 ? `${sites.length} stores` : name, address: '', port: 0 }
 }

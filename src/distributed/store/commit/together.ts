@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { abortable, refuseIfAborted, type WithSignal } from '../client/abortable.ts'
-import { isAway } from '../client/away.ts'
+import { isUnavailable } from '../client/away.ts'
 import { changeOptions, type StoreChangeOptions } from '../client/call-options.ts'
 import { ATTEMPTS_MAX, type StoreClient } from '../client/client.ts'
 import type { Transaction } from '../client/transaction.ts'
@@ -186,7 +186,7 @@ async function runSteps<T>(steps: (...txns: Transaction[]) => Awaitable<T>, txns
     return await steps(...txns)
   } catch (error) {
     const readers = txns.filter(txn => txn.hasRead)
-    const isUnreachable = (error instanceof StoreRefusal || error instanceof RpcError) && isAway(error)
+    const isUnreachable = (error instanceof StoreRefusal || error instanceof RpcError) && isUnavailable(error)
     if (isUnreachable || isOfOthers(error) || readers.length < 2) throw error
     const areCurrent = await Promise.all(readers.map(txn => txn.isCurrent()))
     throw areCurrent.includes(false) ? new StoreRefusal('conflict') : error

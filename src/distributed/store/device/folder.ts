@@ -94,7 +94,7 @@ export class DeviceFolder implements QuorumDevice {
   /** @throws StackError if the folder is not writable */
   async tryToWrite(): Promise<void> {
     await this.draft(0, new Uint8Array(BLOCK_BYTES_MAX))
-    await this.tidy(0)
+    await this.cleanUp(0)
   }
 
   /** @returns the draft's path */
@@ -125,11 +125,11 @@ export class DeviceFolder implements QuorumDevice {
       // succeeded, but the reply was lost.
       if (!(error instanceof StackError) || !LOST.includes(error.code)) throw error
     }
-    await this.tidy(next.revision)
+    await this.cleanUp(next.revision)
   }
 
   /** Removes old drafts and revisions. Files that cannot be removed now are retried next time. */
-  private async tidy(revision: number): Promise<void> {
+  private async cleanUp(revision: number): Promise<void> {
     const { disk, folder } = this
     const isOver = (name: string): boolean =>
       STATE_NAME.test(name)

@@ -6,7 +6,7 @@
 
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { isTemporaryFile, readWhole, replaceWhole } from '../../base/whole-file.ts'
-import { ANEW, DAMAGED, fileName, isOfJournal, MARK, MARK_ANEW, numbersOf } from './files.ts'
+import { RESET, DAMAGED, fileName, isOfJournal, MARK, MARK_RESET, numbersOf } from './files.ts'
 import { readHeader, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd } from './log-index.ts'
 import { writeMark } from './mark.ts'
@@ -59,13 +59,13 @@ export async function readRemains(
         salt ??= found.header.salt
         term = Math.max(term, found.header.term, found.header.vote.term)
       }
-      if (salt !== null) takeWhole(bytes, salt, kind === 'snapshot' ? number : 0, take)
+      if (salt !== null) takeIntact(bytes, salt, kind === 'snapshot' ? number : 0, take)
     }
   return { salt, term }
 }
 
 /** @param index - the last index, if the file is a snapshot */
-export function takeWhole(bytes: Uint8Array, salt: number, index: number, take: TakeRemains): void {
+export function takeIntact(bytes: Uint8Array, salt: number, index: number, take: TakeRemains): void {
   for (let at = 0; at < bytes.length;) {
     const record = readRecord(bytes, at, salt)
     if (record?.kind === KIND_ENTRY)
@@ -91,7 +91,7 @@ export interface Beginning {
 }
 
 /** Puts a damaged journal aside. The caller holds its lock. */
-export async function beginAnew(disk: Disk, folder: string, beginning: Beginning): Promise<void> {
+export async function beginReset(disk: Disk, folder: string, beginning: Beginning): Promise<void> {
   const { snapshot, had, isUseless, ...known } = beginning
   const names = await disk.list(folder)
   for (const name of names)
@@ -113,9 +113,9 @@ export async function beginAnew(disk: Disk, folder: string, beginning: Beginning
     sequence: had === null ? 1 : 2,
     previous: lost.crc,
   }
-  await replaceWhole(disk, `${folder}/${MARK_ANEW}`, writeMark(mark))
-  await replaceWhole(disk, `${folder}/${ANEW}`, log)
-  await completeAnew(disk, folder)
+  await replaceWhole(disk, `${folder}/${MARK_RESET}`, writeMark(mark))
+  await replaceWhole(disk, `${folder}/${RESET}`, log)
+  await completeReset(disk, folder)
 }
 
 /** Builds the log record of lost entries. The mark file records the loss too, but could become corrupt. */
@@ -126,21 +126,21 @@ function lostRecord({ index, term }: LogEnd, salt: number): { bytes: Uint8Array;
   return { bytes, crc: sealRecord(bytes, 0, 16, KIND_LOST, 0, 1, 0, salt) }
 }
 
-/** Completes an interrupted {@link beginAnew}, if there is one. */
-export async function completeAnew(disk: Disk, folder: string): Promise<void> {
+/** Completes an interrupted {@link beginReset}, if there is one. */
+export async function completeReset(disk: Disk, folder: string): Promise<void> {
   const names = await disk.list(folder)
-  if (!names.includes(ANEW)) return
-  const found = readHeader(await readWhole(disk, `${folder}/${ANEW}`))
-  if (found === null) throw recoveryError('J6', `${folder}: ${ANEW} has lost its first record`)
-  const kept = fileName('snapshot', found.header.index)
+  if (!names.includes(RESET)) return
+  const found = readHeader(await readWhole(disk, `${folder}/${RESET}`))
+  if (found === null) throw recoveryError('J6', `${folder}: ${RESET} has lost its first record`)
+  const retained = fileName('snapshot', found.header.index)
   for (const name of names)
-    if (isOfJournal(name) && name !== kept) {
+    if (isOfJournal(name) && name !== retained) {
       const aside = `${name}${DAMAGED}`
       if (names.includes(aside)) await disk.remove(`${folder}/${name}`)
       else await disk.rename(`${folder}/${name}`, `${folder}/${aside}`)
     }
-  if (names.includes(MARK_ANEW)) await disk.rename(`${folder}/${MARK_ANEW}`, `${folder}/${MARK}`)
+  if (names.includes(MARK_RESET)) await disk.rename(`${folder}/${MARK_RESET}`, `${folder}/${MARK}`)
   await disk.syncFolder(folder)
-  await disk.rename(`${folder}/${ANEW}`, `${folder}/${fileName('log', 1)}`)
+  await disk.rename(`${folder}/${RESET}`, `${folder}/${fileName('log', 1)}`)
   await disk.syncFolder(folder)
 }

@@ -14,13 +14,13 @@ export const fileName = (kind: JournalFileKind, number: number): string =>
 
 export const isOfJournal = (name: string): boolean => /^(log|snapshot)-\d+$/.test(name)
 /** Temporary name of a new log's first segment, until the damaged log has been set aside. */
-export const ANEW = 'log-anew'
+export const RESET = 'log-anew'
 /**
  * The mark file, which records where the log ended when it was last idle; and its temporary name alongside
- * {@link ANEW}.
+ * {@link RESET}.
  */
 export const MARK = 'mark'
-export const MARK_ANEW = 'mark-anew'
+export const MARK_RESET = 'mark-anew'
 /** Suffix of damaged files that were set aside. */
 export const DAMAGED = '.damaged'
 /** A backup has a file of this name until all its keys are written. */

@@ -10,7 +10,7 @@ import type { Clock } from '../../../stack/base/time.ts'
 import type { Timers } from '../../../stack/base/timers.ts'
 import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
 import { isTemporaryFile } from '../../base/whole-file.ts'
-import { completeAnew } from './anew.ts'
+import { completeReset } from './anew.ts'
 import { Batch, type LogState } from './batch.ts'
 import type { Finding } from './cases.ts'
 import { type Entry, type EntryData, readEntries } from './entries.ts'
@@ -124,14 +124,14 @@ export class Journal {
     const lock = await disk.lock(`${folder}/lock`)
     let journal: Journal | null = null
     try {
-      await completeAnew(disk, folder)
+      await completeReset(disk, folder)
       // A previous process may have died before the current directory entries were durable.
       await disk.syncFolder(folder)
       const found = await recover(disk, folder, owner)
       if (found.salt === null && options.found !== true)
         throw recoveryError('J1', `there is no journal in ${folder}`)
       journal = new Journal(options, lock, found)
-      await journal.goOn(found)
+      await journal.resume(found)
       return journal
     } catch (error) {
       await (journal === null ? lock.release() : journal.abandon())
@@ -139,7 +139,7 @@ export class Journal {
     }
   }
 
-  private async goOn({ segments, at, torn, unsure, snapshot }: Recovered): Promise<void> {
+  private async resume({ segments, at, torn, unsure, snapshot }: Recovered): Promise<void> {
     const { disk, folder } = this.options
     for (const name of (await disk.list(folder)).filter(isTemporaryFile)) {
       await disk.remove(`${folder}/${name}`)
@@ -154,7 +154,7 @@ export class Journal {
       this.cut ||= this.found.some(({ id }) => id === 'J4')
       if (!this.cut || (await this.marker.write())) await this.segments.rewrite(new Uint8Array(torn), at)
     }
-    if (snapshot !== null && this.startBehind(snapshot))
+    if (snapshot !== null && this.restartAfter(snapshot))
       this.found.push({ id: 'J13', text: fileName('snapshot', snapshot.index) })
     await this.flush()
     this.marker.flushed()
@@ -265,9 +265,9 @@ export class Journal {
   }
 
   /** Restarts the log after a snapshot that is ahead of it or conflicts with it. */
-  private startBehind({ index, term }: SnapshotInfo): boolean {
+  private restartAfter({ index, term }: SnapshotInfo): boolean {
     if (this.termAt(index) === term) return false
-    this.index.startBehind(index, term)
+    this.index.restartAfter(index, term)
     this.keepDurableBelow(index + 1)
     this.putWords(KIND_SNAPSHOT, index, term)
     return true
@@ -406,7 +406,7 @@ export class Journal {
     // The leader's snapshot may have overtaken our own meanwhile.
     if (info.index <= (this.latest?.index ?? 0)) return
     this.latest = info
-    this.startBehind(info)
+    this.restartAfter(info)
     await this.flush()
   }
 

@@ -73,7 +73,7 @@ export class LogIndex {
   /**
    * Replaces all entries up to `index` with a snapshot. Later entries are kept only if the entry at `index` has `term`.
    */
-  startBehind(index: number, term: number): void {
+  restartAfter(index: number, term: number): void {
     const known = this.termAt(index)
     if (known === term) this.forget(index)
     else {
@@ -105,7 +105,7 @@ export class LogIndex {
       this.add(u64(bytes, start + 8), { segment, start: start + ENTRY_HEAD_BYTES, end })
     } else if (kind === KIND_TRUNCATE) this.truncate(u64(bytes, start))
     else if (kind === KIND_LOST) this.lost = { index: u64(bytes, start), term: u64(bytes, start + 8) }
-    else if (kind === KIND_SNAPSHOT) this.startBehind(u64(bytes, start), u64(bytes, start + 8))
+    else if (kind === KIND_SNAPSHOT) this.restartAfter(u64(bytes, start), u64(bytes, start + 8))
     return true
   }
 }

@@ -38,8 +38,8 @@ export function writeMark(mark: JournalMark): Uint8Array {
 
 /** @returns null if there is no mark, or a crash left it half written */
 export async function readMark(disk: Disk, folder: string): Promise<JournalMark | null> {
-  const isThere = (await disk.list(folder)).includes(MARK)
-  return isThere ? markIn(await readWhole(disk, `${folder}/${MARK}`)) : null
+  const exists = (await disk.list(folder)).includes(MARK)
+  return exists ? markIn(await readWhole(disk, `${folder}/${MARK}`)) : null
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote the mark */

@@ -62,7 +62,7 @@ export class Marker {
         this.marked = mark
         return true
       } catch {
-        await this.letGo()
+        await this.release()
         return false
       }
     })
@@ -77,7 +77,7 @@ export class Marker {
     this.file = await disk.open(`${folder}/${MARK}`, 'write')
   }
 
-  private async letGo(): Promise<void> {
+  private async release(): Promise<void> {
     const { file } = this
     this.file = null
     await file?.close().catch(() => {})
@@ -87,6 +87,6 @@ export class Marker {
     this.isClosed = true
     this.options.timers?.cancel(this.timer)
     await this.writing
-    await this.letGo()
+    await this.release()
   }
 }

@@ -149,7 +149,7 @@ class Recovery {
       throw this.stop('J8', `${name} belongs to "${header.owner}", not to "${this.owner}"`)
     if (this.salt === null) {
       this.salt = header.salt
-      this.index.startBehind(header.index, header.term)
+      this.index.restartAfter(header.index, header.term)
       this.index.vote = header.vote
       this.last = { sequence: header.sequence - 1, crc: header.previous, flush: header.sequence - 1 }
     }

@@ -38,14 +38,14 @@ export function scanRecords(
     last = { sequence: record.sequence, crc: record.crc, flush: record.flush }
     at = record.next
   }
-  return { at, last, behind: whatIsBehind(bytes, at, last, salt) }
+  return { at, last, behind: classifyTail(bytes, at, last, salt) }
 }
 
 /**
  * Classifies what follows a break in the chain. A flush starts only once the previous one is durable, so a record from
  * a later flush proves that the missing record was durable.
  */
-function whatIsBehind(bytes: Uint8Array, end: number, last: ChainEnd, salt: number): Scan['behind'] {
+function classifyTail(bytes: Uint8Array, end: number, last: ChainEnd, salt: number): Scan['behind'] {
   if (isAllZeros(bytes.subarray(end))) return 'nothing'
   for (let at = end; at < bytes.length; at += RECORD_ALIGNMENT) {
     if (isZero(bytes, at)) continue

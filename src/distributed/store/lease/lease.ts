@@ -229,7 +229,7 @@ export class RenewedLease {
         holderMark(
           this.grant.lease,
           name,
-          what => `has renewed ${what} ${count === 1 ? 'once' : `${count} times`}`,
+          label => `has renewed ${label} ${count === 1 ? 'once' : `${count} times`}`,
         ),
       )
   }
@@ -250,17 +250,17 @@ export class RenewedLease {
     this.stop('the store has ended it')
   }
 
-  private stop(why: string): void {
+  private stop(reason: string): void {
     this.time.watcher?.mark({
-      ...holderMark(this.grant.lease, this.renewals.name, what =>
-        why === RELEASED ? `releases ${what}` : `loses ${what}: ${why}`,
+      ...holderMark(this.grant.lease, this.renewals.name, label =>
+        reason === RELEASED ? `releases ${label}` : `loses ${label}: ${reason}`,
       ),
       name: leaseMarkName(this.grant.lease, 'given up'),
     })
     this.time.timers.cancel(this.next)
     this.time.timers.cancel(this.end)
     this.time.rights?.cancel(this.endFirst)
-    this.controller.abort(new StackError('ERR_TIMED_OUT', `the lease has ended: ${why}`))
+    this.controller.abort(new StackError('ERR_TIMED_OUT', `the lease has ended: ${reason}`))
   }
 
   /** Releases a lease that is still held. It waits for the store only until the lease would have expired anyway. */

@@ -149,7 +149,7 @@ export class Leases {
         const isOut = lease?.signal.aborted === true
         expiries = lease?.hasExpiredUnrenewed ? expiries + 1 : 0
         const left = lease?.leave().catch(() => {})
-        if (limits.isOver || !(isOut || this.isAway(error))) {
+        if (limits.isOver || !(isOut || this.isUnavailable(error))) {
           if (left !== undefined) await limits.leave(left)
           throw error
         }
@@ -194,21 +194,21 @@ export class Leases {
 
   private async waitInLine(
     { name, queue, options, limits }: AcquireRequest,
-    keptLease: RenewedLease,
+    renewedLease: RenewedLease,
   ): Promise<Lease> {
-    const { lease } = keptLease.grant
+    const { lease } = renewedLease.grant
     const key = entryKey(queue, lease)
-    keptLease.check()
-    const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), keptLease.signal)
+    renewedLease.check()
+    const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), renewedLease.signal)
     const entry = { key: keyOf(key), number }
     for (let awaited: string | null = null; ;)
       try {
-        const { revision, result } = await limits.answer(this.ask(entry, keptLease), keptLease.signal)
-        keptLease.check()
+        const { revision, result } = await limits.answer(this.ask(entry, renewedLease), renewedLease.signal)
+        renewedLease.check()
         options.signal?.throwIfAborted()
         const before = foundIn(result)
         if (before === null) this.time.watcher?.mark(holdsMark(lease, name, number, awaited))
-        if (before === null) return this.held(name, entry, keptLease)
+        if (before === null) return this.held(name, entry, renewedLease)
         if (before.key !== awaited) this.time.watcher?.mark(waitsMark(lease, name, before.key))
         awaited = before.key
         if (limits.isOver)
@@ -223,9 +223,9 @@ export class Leases {
           skip: 0,
           waitMs,
         })
-        if (!(await limits.answer(changes, keptLease.signal)).isTold) await limits.pause(RETRY_MS)
+        if (!(await limits.answer(changes, renewedLease.signal)).isTold) await limits.pause(RETRY_MS)
       } catch (error) {
-        if (limits.isOver || keptLease.signal.aborted || !this.isAway(error)) throw error
+        if (limits.isOver || renewedLease.signal.aborted || !this.isUnavailable(error)) throw error
         await limits.pause(RETRY_MS)
         if (limits.isOver) throw error
       }
@@ -244,7 +244,7 @@ export class Leases {
     return done
   }
 
-  private isAway(error: unknown): boolean {
+  private isUnavailable(error: unknown): boolean {
     if (error instanceof StoreRefusal && AFTER_OUTAGE.includes(error.reason)) return true
     return this.store.api.isAway?.(error) ?? false
   }

@@ -34,20 +34,20 @@ export function endedMark(
     keyText(first)
       .replace(QUEUE_KEY, '$1')
       .replace(/%2F|%25/g, decodeURIComponent)
-  const what = `lease ${shortLease(lease)}${key ? ` on ${key}` : ''}`
+  const label = `lease ${shortLease(lease)}${key ? ` on ${key}` : ''}`
   const text = {
-    released: `ends ${what}: its holder has released it`,
-    broken: `breaks ${what}, on request`,
-    expired: `lets ${what} expire: no renewal came for ${logged.ttlMs} ms`,
+    released: `ends ${label}: its holder has released it`,
+    broken: `breaks ${label}, on request`,
+    expired: `lets ${label} expire: no renewal came for ${logged.ttlMs} ms`,
   }[how]
   const because = [leaseMarkName(lease, how === 'released' ? 'given up' : 'granted')]
   return { ...mark, text, because, ...(key && { key }) }
 }
 
 /** @param name - of the lease; sessions and registrations have none */
-export function holderMark(lease: bigint, name: string | undefined, text: (what: string) => string): Mark {
-  const what = `lease ${shortLease(lease)}${name === undefined ? '' : ` on ${name}`}`
-  return { kind: 'lease', text: text(what), ...(name && { key: name }) }
+export function holderMark(lease: bigint, name: string | undefined, text: (label: string) => string): Mark {
+  const description = `lease ${shortLease(lease)}${name === undefined ? '' : ` on ${name}`}`
+  return { kind: 'lease', text: text(description), ...(name && { key: name }) }
 }
 
 /** @param before - key of the place before this one in the queue */
@@ -61,7 +61,7 @@ export function waitsMark(lease: bigint, name: string, before: string): Mark {
 export function holdsMark(lease: bigint, name: string, number: bigint, before: string | null): Mark {
   const other = before === null ? null : leaseIn(before)
   return {
-    ...holderMark(lease, name, what => `holds ${what}, with the fencing number ${number}`),
+    ...holderMark(lease, name, label => `holds ${label}, with the fencing number ${number}`),
     name: leaseMarkName(lease, 'held'),
     because: [other === null ? leaseMarkName(lease, 'granted') : leaseMarkName(other, 'ended')],
   }

@@ -13,11 +13,11 @@ export type Bytes = string | Uint8Array
 
 const encoder = new TextEncoder()
 
-function bytesOf(given: Bytes, what: string): Uint8Array {
+function bytesOf(given: Bytes, noun: string): Uint8Array {
   if (typeof given === 'string') return encoder.encode(given)
   if (given instanceof Uint8Array) return given
   const type = given === null ? 'null' : typeof given
-  throw new StackError('ERR_BAD_ARGUMENT', `a ${what} is text or bytes, not ${type}`, {
+  throw new StackError('ERR_BAD_ARGUMENT', `a ${noun} is text or bytes, not ${type}`, {
     hint: 'use String(...) or JSON.stringify(...)',
   })
 }
@@ -62,9 +62,9 @@ export function keyOf(key: Bytes): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
 }
 
-function checkLength(what: string, bytes: number, most: number): void {
-  if (bytes > most)
-    throw new StackError('ERR_BAD_ARGUMENT', `a ${what} has ${most} bytes at most, and this one ${bytes}`)
+function checkLength(noun: string, bytes: number, max: number): void {
+  if (bytes > max)
+    throw new StackError('ERR_BAD_ARGUMENT', `a ${noun} has ${max} bytes at most, and this one ${bytes}`)
 }
 
 export const keyBytes = (key: string): Uint8Array => Buffer.from(key, 'latin1')

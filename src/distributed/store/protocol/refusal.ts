@@ -408,7 +408,7 @@ export class StoreRefusal extends StackError {
   }
 
   /** How it speaks of the group that refused. @internal */
-  get words(): GroupWording {
+  get wording(): GroupWording {
     return this.#words
   }
 }
@@ -433,10 +433,10 @@ export function refuseCompacted(condition: boolean, compacted: bigint): void {
   if (condition) throw new StoreRefusal(`${'compacted' satisfies RefusalReason} ${compacted}`)
 }
 
-/** The result of `act`, or its refusal in the form that a store sends. */
-export async function refusalOr<T>(act: () => Promise<T>): Promise<T | string> {
+/** The result of `action`, or its refusal in the form that a store sends. */
+export async function refusalOr<T>(action: () => Promise<T>): Promise<T | string> {
   try {
-    return await act()
+    return await action()
   } catch (error) {
     if (error instanceof StoreRefusal) return error.told
     throw error

@@ -2,14 +2,14 @@
 import { type Answer, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
 import { reached } from './quorum.ts'
 import { RaftKind } from './raft-types.ts'
-import type { Standing } from './standing.ts'
+import type { RaftState } from './standing.ts'
 
 export class Candidate {
   readonly role = 'candidate'
   readonly leader = null
   /** Whether this is the real vote, not the pre-vote. */
   readonly isReal: boolean
-  private readonly self: Standing
+  private readonly self: RaftState
   private readonly answers = new Map<bigint, boolean>()
   /** Whether the quorum device may be asked. True only after asking the other members has failed. */
   private readonly mayAskDevice: boolean
@@ -17,7 +17,7 @@ export class Candidate {
   /** The voters for which the quorum device has said yes. With the device, half of a group is enough. */
   private helped: readonly bigint[] = []
 
-  constructor(self: Standing, isReal: boolean, mayAskDevice: boolean) {
+  constructor(self: RaftState, isReal: boolean, mayAskDevice: boolean) {
     this.self = self
     this.isReal = isReal
     this.mayAskDevice = mayAskDevice

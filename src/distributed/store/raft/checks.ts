@@ -29,16 +29,16 @@ const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (val
 const isBytes = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
 
-export function checkId(id: unknown, what = 'the ID of a member'): void {
+export function checkId(id: unknown, label = 'the ID of a member'): void {
   if (typeof id !== 'bigint' || id === 0n || id === FORGOTTEN)
     throw misuse(
-      `${what} is a bigint other than 0n and 2n ** 63n - 1n, not ${shown(id)}`,
+      `${label} is a bigint other than 0n and 2n ** 63n - 1n, not ${shown(id)}`,
       'write IDs as 1n, 2n, 3n',
     )
 }
 
-export function checkIndex(index: unknown, what: string): void {
-  if (!isCount(index)) throw misuse(`${what} is a whole number, not ${shown(index)}`, 'entries count from 1')
+export function checkIndex(index: unknown, label: string): void {
+  if (!isCount(index)) throw misuse(`${label} is a whole number, not ${shown(index)}`, 'entries count from 1')
 }
 
 export function checkNow(now: unknown): void {
@@ -118,27 +118,27 @@ function checkSettings(settings: RaftSettings): void {
 }
 
 /** Checks the members of a snapshot, and that the log continues where the snapshot ends. */
-export function checkSnapshot(snapshot: MembersAt, { baseIndex, lastIndex }: RaftLog, what: string): void {
+export function checkSnapshot(snapshot: MembersAt, { baseIndex, lastIndex }: RaftLog, label: string): void {
   const { index, members } = snapshot ?? {}
   const { all, voters, leaving, removed, witness } = members ?? {}
   if (!isCount(index) || ![all, voters, leaving, removed].every(Array.isArray) || witness === undefined)
     throw misuse(
-      `${what} lacks a part`,
+      `${label} lacks a part`,
       'as in { index: 0, members: { all, voters, leaving: [], removed: [], witness: null, level: 0 } }',
     )
   for (const ids of [all.map(({ id }) => id), voters, leaving, removed]) {
     for (const id of ids) checkId(id)
     if (new Set(ids).size < ids.length)
-      throw misuse(`${what} lists a member twice: ${ids.join(', ')}`, 'give each member its own ID')
+      throw misuse(`${label} lists a member twice: ${ids.join(', ')}`, 'give each member its own ID')
   }
   if (index < baseIndex)
     throw misuse(
-      `${what} is as of entry ${index}, but the log is compacted up to ${baseIndex}, and may have changed them`,
+      `${label} is as of entry ${index}, but the log is compacted up to ${baseIndex}, and may have changed them`,
       'save membersAsOf(index) with each snapshot, and pass the members and the index of the latest one',
     )
   if (index > lastIndex)
     throw misuse(
-      `${what} is as of entry ${index}, but the log ends at ${lastIndex}`,
+      `${label} is as of entry ${index}, but the log ends at ${lastIndex}`,
       'let the log begin behind the snapshot first, with the index of the snapshot as its baseIndex',
     )
 }

@@ -43,7 +43,7 @@ import {
   RaftKind,
   type RaftMessage,
 } from './raft-types.ts'
-import { FORGOTTEN, Standing } from './standing.ts'
+import { FORGOTTEN, RaftState } from './standing.ts'
 
 const INCARNATIONS = 0x7fff_ffff
 
@@ -118,7 +118,7 @@ export class Raft {
    * @internal
    */
   rivalMessages = 0
-  private readonly self: Standing
+  private readonly self: RaftState
   private readonly clock: ElectionClock
   private part: Follower | Candidate | Leader
 
@@ -131,7 +131,7 @@ export class Raft {
     const { id, log, members, changes, settings, random, now, mayHaveForgotten } = options
     const membership = new MemberHistory(members, loggedMembers(log, members, changes))
     // `life` starts at 1, since it is reported as `forgot`, where 0 means that nothing was lost.
-    this.self = new Standing({
+    this.self = new RaftState({
       id,
       log,
       settings,
@@ -455,8 +455,8 @@ export class Raft {
     this.clock.asked(now)
     if (!this.mayLead) return this.missLeader(now)
     // If the last attempt was not rejected but got too few votes, members may be down: allow asking the quorum device.
-    const isAgain = this.part.role === 'candidate' && !this.part.hasLost
-    this.begin(new Candidate(this.self, false, isAgain), false, now)
+    const isRetry = this.part.role === 'candidate' && !this.part.hasLost
+    this.begin(new Candidate(this.self, false, isRetry), false, now)
   }
 
   /**

@@ -133,8 +133,8 @@ export class ElectionClock {
     this.wait(now, 0.1, 0.6, this.loyalty)
   }
 
-  private wait(now: Instant, least: number, most: number, of = this.timeout): void {
-    const share = least + this.random.unit() * (most - least)
+  private wait(now: Instant, min: number, max: number, of = this.timeout): void {
+    const share = min + this.random.unit() * (max - min)
     this.electionAt = after(now, Math.ceil(share * of) as Duration)
   }
 

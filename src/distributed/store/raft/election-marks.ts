@@ -168,9 +168,9 @@ export class ElectionMarks implements ElectionObserver {
     if (this.target.watcher === null || question.kind === QuestionKind.LOOK) return
     const isYes = answer?.verdict === Verdict.YES
     const isReal = question.kind !== QuestionKind.VOTE || !question.vote.isTrial
-    const what = question.kind === QuestionKind.VOTE ? voteOf(isReal) : 'consent'
-    const why = answer === null ? 'it does not answer' : verdictText(answer)
-    const text = `${isYes ? 'has' : 'lacks'} the ${what} of the quorum device${isYes ? '' : `: ${why}`}`
+    const label = question.kind === QuestionKind.VOTE ? voteOf(isReal) : 'consent'
+    const reason = answer === null ? 'it does not answer' : verdictText(answer)
+    const text = `${isYes ? 'has' : 'lacks'} the ${label} of the quorum device${isYes ? '' : `: ${reason}`}`
     // A folder reports no marks.
     const isNode = answer !== null && this.core.members.witness?.place.startsWith('/') === false
     const kind = this.kindOf(isReal, 'from the device', text)

@@ -9,10 +9,10 @@ import type { RecentLog } from './recent-log.ts'
 /** Most entries of one turn that get a mark each. More get one mark together. */
 const SINGLE_ENTRIES = 32
 
-export type EntryWords = Pick<Mark, 'text' | 'key'>
+export type EntryLabel = Pick<Mark, 'text' | 'key'>
 
 export interface EntryMarksOptions extends MemberMarksOptions {
-  readonly describe: (command: Uint8Array) => EntryWords
+  readonly describe: (command: Uint8Array) => EntryLabel
 }
 
 const entryName = (member: bigint, term: number | null, index: number): string =>
@@ -49,14 +49,14 @@ export class EntryMarks {
   /** Marks the changes since the last turn. Call it before the turn's messages leave and its entries are applied. */
   turn(): void {
     const { core, log, stored, committed } = this
-    const kept = Math.min(stored, log.takeTruncated())
+    const retainedCount = Math.min(stored, log.takeTruncated())
     this.stored = log.lastIndex
     this.committed = core.commitIndex
     const { watcher } = this.options.target
     if (watcher === null) return
-    if (kept < stored)
-      watcher.mark({ kind: 'entry', text: `discards ${spanOf(kept + 1, stored)}, which no majority had` })
-    for (const [first, last] of this.spans(kept, log.lastIndex)) watcher.mark(this.storedMark(first, last))
+    if (retainedCount < stored)
+      watcher.mark({ kind: 'entry', text: `discards ${spanOf(retainedCount + 1, stored)}, which no majority had` })
+    for (const [first, last] of this.spans(retainedCount, log.lastIndex)) watcher.mark(this.storedMark(first, last))
     if (core.role !== 'leader') return
     for (const [first, last] of this.spans(committed, core.commitIndex))
       watcher.mark({ ...this.words('commits', first, last), because: [this.lastCopy(last)] })
@@ -75,7 +75,7 @@ export class EntryMarks {
     return { kind: 'entry', ...words, text: `${start}: ${words.text}` }
   }
 
-  private describe(data: Uint8Array): EntryWords {
+  private describe(data: Uint8Array): EntryLabel {
     if (data.length === 0) return { text: 'empty, to confirm the entries before it' }
     const members = readMembers(data)
     return members === null ? this.options.describe(data) : { text: membersText(members) }

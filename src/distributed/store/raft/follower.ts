@@ -3,13 +3,13 @@ import { assert } from '../../../stack/base/assert.ts'
 import { checkDurable } from './checks.ts'
 import { readMembers } from './members.ts'
 import { type Append, type Entry, RaftKind } from './raft-types.ts'
-import { lastOfTerm, type Standing } from './standing.ts'
+import { lastOfTerm, type RaftState } from './standing.ts'
 
 export class Follower {
   readonly role = 'follower'
   /** Null until this member learns of a leader in this term. */
   readonly leader: bigint | null
-  private readonly self: Standing
+  private readonly self: RaftState
   /** Index up to which the log matches the leader's. */
   private matched = 0
   /** The latest round received, and the latest answered. */
@@ -17,7 +17,7 @@ export class Follower {
   private answeredRound = 0
   private isAnswerDue = false
 
-  constructor(self: Standing, leader: bigint | null) {
+  constructor(self: RaftState, leader: bigint | null) {
     this.self = self
     this.leader = leader
   }

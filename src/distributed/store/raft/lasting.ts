@@ -1,7 +1,7 @@
 /** Tells a trouble that lasts from one that passes, so that the log gets one line for its start and one for its end. */
 import { after, type Duration, type Instant } from '../../../stack/base/time.ts'
 
-export class Lasting {
+export class PersistentFault {
   private readonly least: Duration
   private since: Instant | null = null
   private isReported = false

@@ -10,7 +10,7 @@ import type { RaftPeer } from './peer.ts'
 import { type Appended, type Entry, type Members, RaftKind } from './raft-types.ts'
 import { Replication } from './replication.ts'
 import { Rounds } from './rounds.ts'
-import { hasVote, type Standing } from './standing.ts'
+import { hasVote, type RaftState } from './standing.ts'
 import { WitnessTalk } from './witness.ts'
 
 /** Upper bound on the relative drift between two clocks. */
@@ -46,7 +46,7 @@ export class Leader {
   readonly firstIndex: number
   /** Whether the leader must step down, because it was removed or cannot reach a majority. */
   isOver = false
-  private readonly self: Standing
+  private readonly self: RaftState
   private readonly replication: Replication
   private readonly rounds = new Rounds()
   private readonly witness: WitnessTalk
@@ -70,7 +70,7 @@ export class Leader {
    * @param deviceQuorum - the members that form a majority with the quorum device, if the device helped to elect this
    * member
    */
-  constructor(self: Standing, now: Instant, deviceQuorum: readonly bigint[] | null = null) {
+  constructor(self: RaftState, now: Instant, deviceQuorum: readonly bigint[] | null = null) {
     this.self = self
     this.leader = self.id
     this.replication = new Replication(self)
@@ -80,7 +80,7 @@ export class Leader {
     this.heartbeatAt = after(now, self.settings.heartbeat)
     this.countRounds()
     this.witness = new WitnessTalk(self, this.replication, this.firstIndex)
-    if (deviceQuorum !== null) this.goOnWith(deviceQuorum)
+    if (deviceQuorum !== null) this.logHolders(deviceQuorum)
   }
 
   get pollAt(): Instant {
@@ -118,7 +118,7 @@ export class Leader {
     this.isHeartbeatDue = true
     this.rounds.begin(now)
     const deviceQuorum = this.witness.review(now, this.awakeSince)
-    if (deviceQuorum !== null) this.goOnWith(deviceQuorum)
+    if (deviceQuorum !== null) this.logHolders(deviceQuorum)
     this.witness.ask(now)
   }
 
@@ -136,7 +136,7 @@ export class Leader {
    * Logs the holders: the members that form a majority with the quorum device. An empty list returns to a plain
    * majority.
    */
-  private goOnWith(holders: readonly bigint[]): void {
+  private logHolders(holders: readonly bigint[]): void {
     const { members } = this.self.membership.latest
     if (members.witness !== null) this.enter({ ...members, witness: { ...members.witness, holders } })
   }
@@ -361,13 +361,13 @@ export class Leader {
    */
   private answerDueAt({ heardAt, roundTrip }: RaftPeer): number {
     const { membership, settings } = this.self
-    const most = QUIET_TIMEOUTS * settings.electionTimeout
-    if (heardAt > 0) return heardAt + Math.min(roundTrip, most)
+    const max = QUIET_TIMEOUTS * settings.electionTimeout
+    if (heardAt > 0) return heardAt + Math.min(roundTrip, max)
     const measured = membership.latest.members.all
       .flatMap(({ id }) => this.replication.peer(id) ?? [])
       .filter(peer => peer.heardAt > 0)
       .map(peer => peer.roundTrip)
-    return this.leadsSince + (measured.length === 0 ? most : Math.min(most, Math.max(...measured)))
+    return this.leadsSince + (measured.length === 0 ? max : Math.min(max, Math.max(...measured)))
   }
 
   get isDeviceSilent(): boolean {

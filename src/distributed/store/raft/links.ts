@@ -12,7 +12,7 @@ import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { HeldCalls } from './held-calls.ts'
-import { Lasting } from './lasting.ts'
+import { PersistentFault } from './lasting.ts'
 import { type Dialed, MemberLink } from './member-link.ts'
 import type { Others } from './member-log.ts'
 import {
@@ -115,7 +115,7 @@ interface Link {
   readonly line: MemberLink
   /** Takes heartbeats and votes while entries hold up `line`. It connects when it is first needed. */
   readonly bypass: MemberLink
-  readonly slowness: Lasting
+  readonly slowness: PersistentFault
   /** Whether the node at this address has the data of a different store. */
   isStranger: boolean
 }
@@ -195,7 +195,7 @@ export class Links implements Others {
       }
       const reply = await link.line.send({ cluster: cluster(), from, messages }, bytes)
       if (reply === null) return
-      this.reportStranger(link, member, reply.status === ReceiveStatus.OTHER_CLUSTER)
+      this.reportForeignStore(link, member, reply.status === ReceiveStatus.OTHER_CLUSTER)
       this.reportSpeed(link, member)
       if (reply.status !== ReceiveStatus.RECEIVED) onUnreachable(member.id)
       else if (reply.messages.length > 0) onAnswers(reply.messages)
@@ -225,11 +225,11 @@ export class Links implements Others {
   }
 
   private tooSlow({ name, address }: Member, { roundTripMs }: MemberLink): string {
-    const what = `the round trip to ${name} at ${address} takes ${Math.round(roundTripMs)} ms`
+    const label = `the round trip to ${name} at ${address} takes ${Math.round(roundTripMs)} ms`
     const needed = Math.ceil((ELECTION_ROUND_TRIPS * roundTripMs) / 100) * 100
     const { configKey } = this.options.words
     const todo = `Set ${configKey === undefined ? '' : `${configKey}.`}electionMs to ${needed} on all members, or make the link faster`
-    return `${what}, which is too long for an electionMs of ${this.options.electionMs}. ${todo}`
+    return `${label}, which is too long for an electionMs of ${this.options.electionMs}. ${todo}`
   }
 
   /** Logs that this member has had no leader for some time, or has one again. */
@@ -263,11 +263,11 @@ export class Links implements Others {
   }
 
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
-  private reportStranger(link: Link, { name, address }: Member, isStranger: boolean): void {
+  private reportForeignStore(link: Link, { name, address }: Member, isStranger: boolean): void {
     if (isStranger && !link.isStranger) {
-      const what = `${name} at ${address} has the data of another ${this.options.words.noun}, and does not take part in this one`
+      const label = `${name} at ${address} has the data of another ${this.options.words.noun}, and does not take part in this one`
       const todo = 'Stop it, give it its own directory or a new one, and start it again'
-      this.options.report('warn', 'stranger', `${what}. ${todo}`)
+      this.options.report('warn', 'stranger', `${label}. ${todo}`)
     }
     link.isStranger = isStranger
   }
@@ -289,7 +289,7 @@ export class Links implements Others {
       place: endpoint,
       line: this.lineTo(member, () => this.options.onUnreachable(member.id)),
       bypass: this.lineTo(member, () => {}),
-      slowness: new Lasting(milliseconds(SLOW_MS)),
+      slowness: new PersistentFault(milliseconds(SLOW_MS)),
       isStranger: false,
     }
     this.links.set(member.id, link)

@@ -8,7 +8,7 @@
 import type { Clock, Instant } from '../../../stack/base/time.ts'
 import type { RpcClient } from '../../rpc/index.ts'
 import { HELD_MS } from './held-calls.ts'
-import { LARGE_BYTES, longestMsOf, Patience } from './patience.ts'
+import { LARGE_BYTES, longestMsOf, AdaptiveTimeout } from './patience.ts'
 import { type BatchReply, type MessageBatch, RaftV1Client } from './raft-types.ts'
 
 export interface Dialed {
@@ -50,14 +50,14 @@ export class MemberLink {
   roundTripMs = 0
   answeredAt: Instant | null = null
   private readonly options: MemberLinkOptions
-  private readonly timeouts: Patience
+  private readonly timeouts: AdaptiveTimeout
   private current: Connection | null = null
   /** An earlier connection whose answers are still awaited. */
   private overdue: Connection | null = null
 
   constructor(options: MemberLinkOptions) {
     this.options = options
-    this.timeouts = new Patience(options.roundTripMsMax)
+    this.timeouts = new AdaptiveTimeout(options.roundTripMsMax)
   }
 
   /** The number of unanswered calls on the connection that the next call takes. */

@@ -53,7 +53,7 @@ import { Raft } from './core.ts'
 import type { MembersAt, MembersChange, RaftSettings, ReadPoint } from './core-types.ts'
 import { ElectionMarks } from './election-marks.ts'
 import { EntryMarks, type EntryMarksOptions } from './entry-marks.ts'
-import { Lasting } from './lasting.ts'
+import { PersistentFault } from './lasting.ts'
 import { isCommand, writeMembers } from './members.ts'
 import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-types.ts'
 import { type OnLogged, RecentLog } from './recent-log.ts'
@@ -121,13 +121,13 @@ const LOADED_BYTES = 1024 * 1024
 const NO_VOTE_TIMEOUTS = 3
 const NO_CANDIDACY_TIMEOUTS = 5
 /** A shorter election timeout counts as this long in that delay, since members do not start at the same moment. */
-const WARY_TIMEOUT_MIN = milliseconds(1_000)
+const RECOVERING_TIMEOUT_MIN = milliseconds(1_000)
 
 /** Time without a leader that is reported: this long, and at least so many election timeouts. */
 const LEADERLESS = milliseconds(5_000)
 const LEADERLESS_TIMEOUTS = 4
 
-const WARY_PAUSE = milliseconds(10)
+const RECOVERING_PAUSE = milliseconds(10)
 const WITHDRAWN_PAUSE = milliseconds(100)
 /** Delay before resending a snapshot that did not arrive. */
 const SNAPSHOT_PAUSE_MS = 200
@@ -175,7 +175,7 @@ export class MemberLog implements CommandLog {
   private readonly reads: Waiter<ReadPoint>[] = []
   /** Members to which a snapshot is being sent. */
   private readonly restoring = new Set<bigint>()
-  private readonly leaderless: Lasting
+  private readonly leaderless: PersistentFault
   /** Number of turns that wait for a flush. */
   private flushes = 0
   /** The sender of the last heartbeat that this member ignored. */
@@ -203,7 +203,7 @@ export class MemberLog implements CommandLog {
     this.startedAt = this.now
     this.journal = options.journal
     this.log = log
-    this.leaderless = new Lasting(
+    this.leaderless = new PersistentFault(
       Math.max(LEADERLESS, LEADERLESS_TIMEOUTS * settings.electionTimeout) as Duration,
     )
     this.core = new Raft({ id, log, members, settings, random, now: clock.now() })
@@ -357,22 +357,22 @@ export class MemberLog implements CommandLog {
   private isCandidate(now: Instant): boolean {
     if (this.isWithdrawn) return false
     if (this.hasMore && this.core.role !== 'leader') return false
-    return !this.isWary || this.hasRunFor(NO_CANDIDACY_TIMEOUTS, now)
+    return !this.isRecovering || this.hasRunFor(NO_CANDIDACY_TIMEOUTS, now)
   }
 
   private hasRunFor(timeouts: number, now: Instant): boolean {
-    const timeout = Math.max(WARY_TIMEOUT_MIN, this.options.settings.electionTimeout)
+    const timeout = Math.max(RECOVERING_TIMEOUT_MIN, this.options.settings.electionTimeout)
     return now >= after(this.startedAt, (timeouts * timeout) as Duration)
   }
 
   /** Whether recovery discarded this member's last flush, and no leader has brought the member up to date yet. */
-  private get isWary(): boolean {
+  private get isRecovering(): boolean {
     return this.journal.isCut
   }
 
   private isWaryOf({ body: { kind } }: RaftMessage, now: Instant): boolean {
     const isQuestion = kind === RaftKind.RAFT_VOTE || kind === RaftKind.RAFT_PRE_VOTE
-    return isQuestion && this.isWary && !this.hasRunFor(NO_VOTE_TIMEOUTS, now)
+    return isQuestion && this.isRecovering && !this.hasRunFor(NO_VOTE_TIMEOUTS, now)
   }
 
   /** @returns false if this member rejects the snapshot */
@@ -434,7 +434,7 @@ export class MemberLog implements CommandLog {
     }
     this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
-    const usual = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
+    const usual = this.isRecovering ? RECOVERING_PAUSE : this.wasLate ? READ_PAUSE : SOON
     const pause = this.isWithdrawn ? WITHDRAWN_PAUSE : usual
     const pollAt = this.isCollecting ? Math.min(applyAt, core.pollAt) : core.pollAt
     const at = Math.max(this.hasMore ? 0 : pollAt, after(this.now, pause)) as Instant

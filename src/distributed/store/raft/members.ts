@@ -86,8 +86,8 @@ export class MemberHistory {
 
   /** @param baseIndex - memberships superseded by this index are dropped */
   add(one: MembersAt, baseIndex: number): void {
-    const kept = this.history.findLastIndex(({ index }) => index <= baseIndex)
-    if (kept > 0) this.history.splice(0, kept)
+    const retainedCount = this.history.findLastIndex(({ index }) => index <= baseIndex)
+    if (retainedCount > 0) this.history.splice(0, retainedCount)
     this.history.push(one)
   }
 

@@ -5,7 +5,7 @@ const BYTES_MAX = 4 * 1024 * 1024
 
 export class MessageWindow {
   /** Ring buffers with each message's last index and size. */
-  private readonly lasts = new Float64Array(MESSAGES_MAX)
+  private readonly lastIndexes = new Float64Array(MESSAGES_MAX)
   private readonly sizes = new Float64Array(MESSAGES_MAX)
   private first = 0
   private count = 0
@@ -18,7 +18,7 @@ export class MessageWindow {
 
   add(last: number, bytes: number): void {
     const at = (this.first + this.count) % MESSAGES_MAX
-    this.lasts[at] = last
+    this.lastIndexes[at] = last
     this.sizes[at] = bytes
     this.count++
     this.bytes += bytes
@@ -26,7 +26,7 @@ export class MessageWindow {
 
   /** Frees the messages acknowledged up to `index`. */
   free(index: number): void {
-    while (this.count > 0 && this.lasts[this.first]! <= index) {
+    while (this.count > 0 && this.lastIndexes[this.first]! <= index) {
       this.bytes -= this.sizes[this.first]!
       this.first = (this.first + 1) % MESSAGES_MAX
       this.count--

@@ -13,7 +13,7 @@ const MS_PER_BYTE_MAX = 1 / 2
 /** The longest time that a call of this size may need for its bytes alone, in ms. */
 export const longestMsOf = (bytes: number): number => (bytes < LARGE_BYTES ? 0 : bytes * MS_PER_BYTE_MAX)
 
-export class Patience {
+export class AdaptiveTimeout {
   private silenceMs = SILENCE_MS
   private msPerByte = MS_PER_BYTE
   private readonly roundTripMsMax: number

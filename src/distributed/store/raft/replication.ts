@@ -2,7 +2,7 @@
 import { RaftPeer } from './peer.ts'
 import { reached } from './quorum.ts'
 import { type Append, ENTRIES, type Entry, type RaftBody, RaftKind } from './raft-types.ts'
-import { hasVote, lastOfTerm, type Standing } from './standing.ts'
+import { hasVote, lastOfTerm, type RaftState } from './standing.ts'
 
 /** Most bytes in one message, unless its first entry is larger. */
 const APPEND_BYTES = 256 * 1024
@@ -24,7 +24,7 @@ const matchOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.match :
 const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.answeredRound : 0)
 
 export class Replication {
-  private readonly self: Standing
+  private readonly self: RaftState
   /** The leader's own progress as a voter. An entry counts once it is on the leader's disk. */
   private readonly own: RaftPeer
   private readonly peers = new Map<bigint, RaftPeer>()
@@ -35,7 +35,7 @@ export class Replication {
   private round = 0
   private latest: Shared | null = null
 
-  constructor(self: Standing) {
+  constructor(self: RaftState) {
     this.self = self
     this.own = new RaftPeer(self.id, 0)
     this.own.answeredRound = this.own.heardAt = Number.POSITIVE_INFINITY

@@ -35,8 +35,8 @@ export async function sendSnapshot(
       const began = clock.now()
       at += bytes.length
       status = await send(bytes, at === part.length, false)
-      const fitting = (bytes.length * CHUNK_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - began)
-      chunkBytes = Math.max(CHUNK_BYTES_MIN, Math.min(CHUNK_BYTES_MAX, Math.floor(fitting)))
+      const matching = (bytes.length * CHUNK_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - began)
+      chunkBytes = Math.max(CHUNK_BYTES_MIN, Math.min(CHUNK_BYTES_MAX, Math.floor(matching)))
     }
     if (status !== ReceiveStatus.RECEIVED) break
   }

@@ -16,7 +16,7 @@ const LOST = 2 ** 31
 /** Whether a member that reported this value still has its vote. */
 export const hasVote = (forgot: number): boolean => forgot === 0 || forgot >= LOST
 
-export class Standing {
+export class RaftState {
   readonly id: bigint
   readonly log: RaftLog
   readonly settings: RaftSettings
@@ -28,7 +28,7 @@ export class Standing {
   commitIndex: number
   observer: ElectionObserver | null = null
 
-  constructor(known: Pick<Standing, 'id' | 'log' | 'settings' | 'membership' | 'life' | 'commitIndex'>) {
+  constructor(known: Pick<RaftState, 'id' | 'log' | 'settings' | 'membership' | 'life' | 'commitIndex'>) {
     this.id = known.id
     this.log = known.log
     this.settings = known.settings

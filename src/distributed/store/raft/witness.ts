@@ -11,7 +11,7 @@ import { type Answer, type Holding, type Question, QuestionKind, Verdict } from 
 import { reached } from './quorum.ts'
 import type { Members, Witness } from './raft-types.ts'
 import type { Replication } from './replication.ts'
-import type { Standing } from './standing.ts'
+import type { RaftState } from './standing.ts'
 
 /**
  * Silence after which a voter counts as missing, in election timeouts. Short enough to act before the others start an
@@ -24,7 +24,7 @@ const DISTANT_TIMEOUTS = 1.5
 const PROBE_TIMEOUTS = 10
 
 export class WitnessTalk {
-  private readonly self: Standing
+  private readonly self: RaftState
   private readonly replication: Replication
   private readonly firstIndex: number
   private asked: Question | null = null
@@ -39,7 +39,7 @@ export class WitnessTalk {
   /** The number of a device that has shown that it knows the members. */
   private ready: number | null = null
 
-  constructor(self: Standing, replication: Replication, firstIndex: number) {
+  constructor(self: RaftState, replication: Replication, firstIndex: number) {
     this.self = self
     this.replication = replication
     this.firstIndex = firstIndex

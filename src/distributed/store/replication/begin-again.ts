@@ -4,7 +4,7 @@
  */
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { beginAnew, readRemains, type TakeRemains } from '../journal/anew.ts'
+import { beginReset, readRemains, type TakeRemains } from '../journal/anew.ts'
 import { fileName, numbersOf } from '../journal/files.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isLatest, readMark } from '../journal/mark.ts'
@@ -38,7 +38,7 @@ interface MemberFolder {
  * @param error - why the replica could not be opened
  * @throws `error`, with nothing changed, if it is not damage, or if no file shows that there are other voters
  */
-export async function beginAgain(
+export async function restartEmpty(
   { disk, folder, name }: MemberFolder,
   membersIn: MembersIn,
   error: unknown,
@@ -58,7 +58,7 @@ export async function beginAgain(
     if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
       throw error
     const vote = latest?.vote ?? { term, candidate: FORGOTTEN }
-    await beginAnew(disk, folder, { owner: name, salt, snapshot, vote, had: latest, isUseless })
+    await beginReset(disk, folder, { owner: name, salt, snapshot, vote, had: latest, isUseless })
   } finally {
     await lock.release()
   }

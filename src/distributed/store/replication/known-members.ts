@@ -48,7 +48,7 @@ export class KnownMembers {
    * A member with several links may call from another address than the log has. That one counts while the sender is a
    * member, or for a minute.
    */
-  met(member: bigint, address: string): void {
+  noteAddress(member: bigint, address: string): void {
     this.senders.setNewest(member, { at: this.clock.now(), address })
   }
 

@@ -113,7 +113,7 @@ export class ReplicaMembership {
     if (others.length > 0) refuse('member-ambiguous')
     if (member === undefined) return refuse(membersIndex > commitIndex ? 'members-busy' : 'member-missing')
     if (wish !== MemberWish.LEAD_NEXT) {
-      if (!this.goesOnWithout(replica, member.id)) refuse('members-down')
+      if (!this.hasQuorumWithout(replica, member.id)) refuse('members-down')
       return this.enter(replica, { remove: [member.id] })
     }
     // Already done: a retried transfer request may reach the member that has taken over.
@@ -126,7 +126,7 @@ export class ReplicaMembership {
   /**
    * Whether enough responding voters would remain without this member. If not, even its removal could not be committed.
    */
-  private goesOnWithout({ log: { core } }: Replica, id: bigint): boolean {
+  private hasQuorumWithout({ log: { core } }: Replica, id: bigint): boolean {
     const { voters, witness } = core.members
     if (!voters.includes(id)) return true
     const left = voters.filter(one => one !== id)
@@ -182,7 +182,7 @@ export class ReplicaMembership {
     if (displaced.length > 0) {
       await this.enter(replica, { remove: displaced })
       const text = `removed ${displaced.map(memberIdText).join(' and ')}, which had no vote and did not answer, to add ${name}`
-      reporterOf(this.host, this.kind.words)('warn', 'learner-removed', text)
+      reporterOf(this.host, this.kind.wording)('warn', 'learner-removed', text)
     }
     await this.enter(replica, { add: [node] })
   }

@@ -13,7 +13,7 @@ export function plainKind<State extends PlainState<unknown>>(
   return {
     ...kind,
     describe: command =>
-      command[0] === RECORD_MARK ? { text: `the ${kind.words.noun}'s number` } : describe(command),
+      command[0] === RECORD_MARK ? { text: `the ${kind.wording.noun}'s number` } : describe(command),
     membersIn: part => readRecord(part)?.members ?? null,
     async restore(journal, options) {
       const first = await firstOf(journal)

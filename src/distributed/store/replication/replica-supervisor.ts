@@ -36,7 +36,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     kind: ReplicatedKind<State>,
     options: MemberSupervisorOptions & ReplicaSettings,
   ) {
-    super(host, kind.words, options)
+    super(host, kind.wording, options)
     this.kind = kind
     this.settings = options
     this.memberHealth = new MemberHealth(options.electionMs ?? ELECTION_MS)
@@ -54,7 +54,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     this.callBacks = new CallBacks(host, {
       own: () => this.membersReport(),
       endpointOf: member => this.known.endpointOf(member),
-      onFound: (member, address) => this.known.met(member, address),
+      onFound: (member, address) => this.known.noteAddress(member, address),
     })
     this.rpc.add(this.callBacks.service)
     this.rpc.add(diskService(() => this.disk.isHung))
@@ -115,11 +115,11 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     return isLeader && this.isOwnId(group) ? replica.leader : null
   }
 
-  protected override metStranger(): void {
+  protected override noteForeignStore(): void {
     this.known.askOthers()
   }
 
-  protected override metSender(cluster: bigint, member: bigint, address: string): void {
+  protected override noteSender(cluster: bigint, member: bigint, address: string): void {
     if (this.isOwnId(cluster)) void this.callBacks.check(member, address)
   }
 
@@ -148,7 +148,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     const reason = super.health()
     if (reason !== null) return reason
     const { trouble } = this
-    return trouble && MEMBER_TROUBLES[trouble](this.words.noun)
+    return trouble && MEMBER_TROUBLES[trouble](this.wording.noun)
   }
 
   get trouble(): MemberTrouble | null {

@@ -22,7 +22,7 @@ import {
   type SnapshotChunk,
 } from '../raft/raft-types.ts'
 import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
-import { beginAgain, idOf } from './begin-again.ts'
+import { restartEmpty, idOf } from './begin-again.ts'
 import { reporterOf } from './events.ts'
 import type { MemberFacts } from './member-health.ts'
 import { NextLeader } from './next-leader.ts'
@@ -80,7 +80,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   private readonly runtime: SocketHost['runtime']
   private intake: SnapshotIntake | null = null
   private saved: Promise<void> = Promise.resolve()
-  private savedAnew: Promise<void> | null = null
+  private resaved: Promise<void> | null = null
   private isClosed = false
   /** The highest commit index in a leader's message. The core's own ends where this member's log does. */
   private announced = 0
@@ -110,10 +110,10 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     try {
       return await Replica.read(given)
     } catch (error) {
-      await beginAgain(options, kind.membersIn, error)
+      await restartEmpty(options, kind.membersIn, error)
       const what = 'The other members send what is missing, and this one has no vote until then'
       const files = `The damaged files are in ${options.folder}, as *${DAMAGED}`
-      reporterOf(host, kind.words)('warn', 'damaged', `${(error as Error).message}. ${what}. ${files}`)
+      reporterOf(host, kind.wording)('warn', 'damaged', `${(error as Error).message}. ${what}. ${files}`)
       return Replica.read(given)
     }
   }
@@ -138,11 +138,11 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     const { host, kind, options, journal, restored, self, settings, events } = parts
     const { clock, timers } = host.runtime
     const electionMs = settings.electionMs ?? ELECTION_MS
-    const report = reporterOf(host, kind.words)
+    const report = reporterOf(host, kind.wording)
     let replica: Replica<State>
     const links = new Links(host, {
       report,
-      words: kind.words,
+      words: kind.wording,
       isTrusted: () => replica.isTrusted,
       journal,
       self,
@@ -151,7 +151,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
       cluster: () => replica.state.cluster || restored.cluster,
       onAnswers: messages => replica.receive(messages),
-      onDamaged: () => replica.saveAnew(),
+      onDamaged: () => replica.resave(),
       onUnreachable: member => replica.log.unreachable(member),
     })
     const log = await MemberLog.open({
@@ -167,7 +167,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       },
       marks: {
         target: host.runtime,
-        part: kind.words.name ?? kind.words.eventPrefix,
+        part: kind.wording.name ?? kind.wording.eventPrefix,
         addressOf: member => links.addressOf(member, replica.log.core.members),
         describe: kind.describe,
       },
@@ -183,7 +183,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       applyInterval: kind.applyInterval,
       hasEarlyHeartbeats: kind.hasEarlyHeartbeats,
       onLeads: leads => replica.leads(leads),
-      onDamaged: () => replica.saveAnew(),
+      onDamaged: () => replica.resave(),
       onEnded: error => events.onOver(error),
       onLeaderless: isLeaderless => links.reportLeader(isLeaderless, replica.log.core.members),
       onRival: () => report('error', 'two-leaders', TWO_LEADERS),
@@ -238,12 +238,12 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   /** Saves the state again after the disk lost data that another member needs. */
-  private saveAnew(): void {
-    this.savedAnew ??= this.state
+  private resave(): void {
+    this.resaved ??= this.state
       .scrub(async () => !this.isClosed)
       .catch(() => {})
       .finally(() => {
-        this.savedAnew = null
+        this.resaved = null
       })
   }
 
@@ -257,7 +257,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   async found(): Promise<void> {
     const { journal } = this.log
     if (!this.isWaiting || journal.lastIndex > 0)
-      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a ${this.kind.words.noun} already`, {
+      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a ${this.kind.wording.noun} already`, {
         hint: 'add other nodes to it; or remove its directory, if its data may be deleted',
       })
     journal.append(
@@ -416,7 +416,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 }
 
-const tooOld = ({ words: wording, level }: GroupKind, used: number): StackError =>
+const tooOld = ({ wording, level }: GroupKind, used: number): StackError =>
   new StackError(
     'ERR_NOT_SUPPORTED',
     `the ${wording.noun} uses commands of level ${used}, and this version knows ${level()}`,

@@ -46,7 +46,7 @@ export interface StateWording {
 
 /** What all members of a group run. */
 export interface GroupKind {
-  readonly words: StateWording
+  readonly wording: StateWording
   /** The highest level that this member supports, from 1. The leader raises the log's level to what all support. */
   readonly level: () => number
   /** The error for a log whose level is above {@link level}. The default speaks of versions of Putnext. */

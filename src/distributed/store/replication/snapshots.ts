@@ -142,8 +142,8 @@ export class Snapshotter {
     }
   }
 
-  private async inTurn(act: () => Promise<unknown>): Promise<void> {
-    const done = this.last.then(act)
+  private async inTurn(action: () => Promise<unknown>): Promise<void> {
+    const done = this.last.then(action)
     this.last = done.catch(() => {})
     await done
   }

@@ -49,7 +49,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   /** Logs an event under this state's prefix and name. */
   readonly report: ReportEvent
   protected readonly host: SocketHost
-  protected readonly words: StateWording
+  protected readonly wording: StateWording
   protected readonly disk: WatchedDisk
   private readonly options: MemberSupervisorOptions
   private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
@@ -69,7 +69,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
 
   constructor(host: SocketHost, wording: StateWording, options: MemberSupervisorOptions) {
     this.host = host
-    this.words = wording
+    this.wording = wording
     this.options = options
     this.report = reporterOf(host, wording)
     this.disk = new WatchedDisk({
@@ -96,7 +96,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
       place: options.placeOfFrom ?? wording.configKey ?? 'its options',
       from: options.from,
       members: () => this.memberAddresses(),
-      onStranger: () => this.metStranger(),
+      onStranger: () => this.noteForeignStore(),
     }
     this.relays = new RpcRelays(host, request => this.routeOf(request))
     this.rpc = new RpcServer(host, {
@@ -105,7 +105,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
       gate,
       // Each call of RAFT that has arguments begins with the ids of the group and of the sender.
       onRefused: (program, start, address) => {
-        if (program === RAFT) this.metSender(start.readBigInt64BE(0), start.readBigInt64BE(8), address)
+        if (program === RAFT) this.noteSender(start.readBigInt64BE(0), start.readBigInt64BE(8), address)
       },
       isKnownKey: (key, program) => program === CALL_BACK && this.isOwnId(key),
       rule: program => (program === RAFT || program === CALL_BACK ? RAFT_RULE : undefined),
@@ -119,7 +119,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     return this.options.listed ?? []
   }
 
-  protected metStranger(): void {}
+  protected noteForeignStore(): void {}
 
   /** As `RelayRoute`. */
   protected routeOf(_request: RelayConnect): ReturnType<RelayRoute> {
@@ -131,7 +131,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   }
 
   /** Called for a refused caller that says that it is a member. */
-  protected metSender(_cluster: bigint, _member: bigint, _address: string): void {}
+  protected noteSender(_cluster: bigint, _member: bigint, _address: string): void {}
 
   /** What has to be closed. */
   protected get opened(): Pick<State, 'close' | 'abandon'> | null {
@@ -153,7 +153,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     const { folder, name, snapshotBytes, segmentBytes } = this.options
     const { disk } = this
     const { runtime } = this.host
-    const isNew = await canBootstrap(disk, folder, this.words)
+    const isNew = await canBootstrap(disk, folder, this.wording)
     const state = await this.openState({
       disk,
       folder,
@@ -173,7 +173,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     if (this.isClosed) return state.close()
     this.state = state
     this.openedAt = this.written
-    if (isNew) this.report('info', 'new', `J1: a new ${this.words.noun} begins in ${folder}`)
+    if (isNew) this.report('info', 'new', `J1: a new ${this.wording.noun} begins in ${folder}`)
     for (const { id, text } of state.findings)
       if (id !== 'J2' && id !== 'J3') this.report('info', 'found', `${id}: ${text}`)
     this.tick()
@@ -253,7 +253,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     const id = this.state?.cluster ?? 0n
     if (id === 0n || id === this.loggedId) return
     this.loggedId = id
-    this.report('info', 'id', `the id of this ${this.words.noun} is ${id}`)
+    this.report('info', 'id', `the id of this ${this.wording.noun} is ${id}`)
   }
 
   private arm(timer: Timer, ms: number): void {
@@ -286,8 +286,8 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.inTurn(async () => opened?.close())
   }
 
-  private inTurn(act: () => Promise<void>): void {
-    this.last = this.last.then(act).catch(() => {})
+  private inTurn(action: () => Promise<void>): void {
+    this.last = this.last.then(action).catch(() => {})
   }
 
   private async reopen(): Promise<void> {
@@ -295,7 +295,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     try {
       await this.open()
       this.endReason = null
-      if (this.state !== null) this.report('info', 'opened', `the ${this.words.noun} goes on`)
+      if (this.state !== null) this.report('info', 'opened', `the ${this.wording.noun} goes on`)
     } catch (error) {
       this.reportError('closed', error)
       this.noteDiskError(error)

@@ -111,7 +111,7 @@ export class Commands extends Proposals<Pending> {
     written: Uint8Array | null = null,
   ): Promise<T> {
     const data = written ?? this.xdr.view(commandXdr, command)
-    const index = this.place(command, data)
+    const index = this.recordPosition(command, data)
     return new Promise((resolve, reject) => {
       const reported = resolve as Pending['resolve']
       this.expect({ index, command, answer, isPatient, resolve: reported, reject }, data.length)
@@ -119,7 +119,7 @@ export class Commands extends Proposals<Pending> {
   }
 
   /** @param data - the encoded command; a view is freed */
-  private place(command: Command, data: OpaqueSource): number {
+  private recordPosition(command: Command, data: OpaqueSource): number {
     try {
       refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
       const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'

@@ -72,23 +72,23 @@ export function guarded(
   const only =
     <A, R>(
       may: (permit: Permit, argument: A) => boolean,
-      act: (argument: A, context: RpcContext) => Awaitable<R>,
+      action: (argument: A, context: RpcContext) => Awaitable<R>,
       refused: (refusal: string, argument: A) => NoInfer<R>,
       reason: RefusalReason = DENIED,
     ) =>
     (argument: A, context: RpcContext): Awaitable<R> => {
-      if (isUnlimited(context)) return act(argument, context)
+      if (isUnlimited(context)) return action(argument, context)
       const permit = permitOf(context)
       if (typeof permit === 'string') return refused(permit, argument)
-      return may(permit, argument) ? act(argument, context) : refused(reasonFor(permit, reason), argument)
+      return may(permit, argument) ? action(argument, context) : refused(reasonFor(permit, reason), argument)
     }
   const maintenance = <A>(
-    act: (argument: A, context: RpcContext) => Awaitable<string>,
+    action: (argument: A, context: RpcContext) => Awaitable<string>,
     may: (permit: Permit, argument: A) => boolean = () => true,
   ) =>
     only<A, string>(
       (permit, argument) => permit.mayAll && may(permit, argument),
-      act,
+      action,
       plain,
       NOT_ADMINISTRATOR,
     )

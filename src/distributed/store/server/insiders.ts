@@ -28,7 +28,7 @@ const PROVEN_MS = 30_000
 /** Returns a message authentication code of at most 64 characters. */
 export type Mac = (key: Uint8Array, text: string) => string
 
-export interface InsidersOptions {
+export interface InternalAccessOptions {
   /** Without it, members are known only by their addresses. */
   readonly mac: Mac | undefined
   /** Null while the store is being reopened. */
@@ -42,15 +42,15 @@ const claimFor = (member: bigint): string => `member ${member}`
 
 const isLoopback = (address: string): boolean => address.startsWith('127.') || address === '::1'
 
-export class Insiders {
+export class InternalAccess {
   private readonly host: SocketHost
-  private readonly options: InsidersOptions
+  private readonly options: InternalAccessOptions
   private readonly proven = new BoundedMap<string, Instant>(4 * MEMBERS)
   private readonly strangers = new WeakMap<CallConnection, boolean>()
   private proveAt = 0 as Instant
   private wasClosed = false
 
-  constructor(host: SocketHost, options: InsidersOptions) {
+  constructor(host: SocketHost, options: InternalAccessOptions) {
     this.host = host
     this.options = options
   }

@@ -31,7 +31,7 @@ export class LockWaits {
    * Retries an operation that was refused for locked keys, each time a transaction is decided.
    * @throws StoreRefusal `locked` on timeout
    */
-  async again<T>(refusal: unknown, act: () => Promise<T>): Promise<T> {
+  async retry<T>(refusal: unknown, action: () => Promise<T>): Promise<T> {
     const { clock } = this.time
     const end = after(clock.now(), milliseconds(WAIT_MS))
     for (let last = refusal, { wakes } = this; ;) {
@@ -44,7 +44,7 @@ export class LockWaits {
       }
       wakes = this.wakes
       try {
-        return await act()
+        return await action()
       } catch (error) {
         last = error
       }

@@ -7,16 +7,16 @@ import { keyText } from '../protocol/bytes.ts'
 import { type Command, CommandKind, commandXdr, OperationKind, type Txn } from '../protocol/store-types.ts'
 import { shortTxn } from '../state/state.ts'
 
-type Words = Pick<Mark, 'text' | 'key'>
+type MarkLabel = Pick<Mark, 'text' | 'key'>
 
 const xdr = new XdrBytes()
 
 /** The first change of a transaction, and the number of its other operations. */
-export function txnWords({ success, failure }: Txn): Words {
+export function txnLabel({ success, failure }: Txn): MarkLabel {
   const all = [...success, ...failure]
   for (const one of all) {
     if (one.kind === OperationKind.RANGE) continue
-    if (one.kind === OperationKind.TXN) return txnWords(one.txn)
+    if (one.kind === OperationKind.TXN) return txnLabel(one.txn)
     const [verb, bytes] = one.kind === OperationKind.PUT ? ['put', one.put.key] : ['remove', one.remove.key]
     const key = keyText(bytes)
     return { text: `${verb} ${key}${success.length > 1 ? ` and ${success.length - 1} more` : ''}`, key }
@@ -24,17 +24,17 @@ export function txnWords({ success, failure }: Txn): Words {
   return { text: 'no change' }
 }
 
-function commandWords(command: Command): Words {
-  const ofTxn = (text: string, id: Uint8Array): Words => ({
+function commandLabel(command: Command): MarkLabel {
+  const ofTxn = (text: string, id: Uint8Array): MarkLabel => ({
     text: `${text} transaction ${shortTxn(id)}`,
     key: shortTxn(id),
   })
   switch (command.kind) {
     case CommandKind.CHANGE:
-      return txnWords(command.change.txn)
+      return txnLabel(command.change.txn)
     case CommandKind.SEVERAL: {
       const [first, ...others] = command.several
-      const words = first === undefined ? { text: 'no change' } : txnWords(first.txn)
+      const words = first === undefined ? { text: 'no change' } : txnLabel(first.txn)
       return others.length === 0
         ? words
         : { ...words, text: `${words.text}, and ${others.length} other changes` }
@@ -70,9 +70,9 @@ function commandWords(command: Command): Words {
   }
 }
 
-export function describeCommand(data: Uint8Array): Words {
+export function describeCommand(data: Uint8Array): MarkLabel {
   try {
-    return commandWords(xdr.decode(commandXdr, data))
+    return commandLabel(xdr.decode(commandXdr, data))
   } catch {
     // Applying the entry reports the error. A watcher must not make it come sooner.
     return { text: 'a command that this version cannot read' }

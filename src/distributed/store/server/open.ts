@@ -82,7 +82,7 @@ class LocalCaller implements RpcCaller {
   /** Number of pending calls. Like network calls, they keep the process alive until the store is closed. */
   private open = 0
   private isClosed = false
-  private letGo: (() => void) | null = null
+  private release: (() => void) | null = null
 
   constructor(service: StoreService, machine: Machine) {
     this.machine = machine
@@ -114,10 +114,10 @@ class LocalCaller implements RpcCaller {
   private count(calls: number): void {
     this.open += calls
     const holds = this.open > 0 && !this.isClosed
-    if (holds) this.letGo ??= this.machine.hold()
+    if (holds) this.release ??= this.machine.hold()
     else {
-      this.letGo?.()
-      this.letGo = null
+      this.release?.()
+      this.release = null
     }
   }
 }

@@ -157,14 +157,14 @@ export class ServedStore extends StoreService {
 
   private async counted(
     context: RpcContext | undefined,
-    act: () => Promise<GrantReply>,
+    action: () => Promise<GrantReply>,
   ): Promise<GrantReply> {
     const client = clientOf(context)
     const refusal = this.quotas.take(client, { leases: 1 })
     if (refusal !== null) return { isGranted: false, refusal }
     let reply: GrantReply | null = null
     try {
-      reply = await act()
+      reply = await action()
       return reply
     } finally {
       // A duplicate gets the original's lease, which is already counted.
@@ -207,14 +207,14 @@ export class ServedStore extends StoreService {
   private async within<T>(
     context: RpcContext | undefined,
     wanted: Partial<ClientLimits>,
-    act: () => Awaitable<T>,
+    action: () => Awaitable<T>,
     refused: (refusal: string) => T,
   ): Promise<T> {
     const client = clientOf(context)
     const refusal = this.quotas.take(client, wanted)
     if (refusal !== null) return refused(refusal)
     try {
-      return await act()
+      return await action()
     } finally {
       this.quotas.give(client, wanted)
     }

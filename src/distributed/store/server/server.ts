@@ -16,13 +16,13 @@ import { MemberSupervisor, type MemberSupervisorOptions } from '../replication/s
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { type CallerOf, guarded } from './guarded.ts'
-import { Insiders, type InsidersOptions, type Mac } from './insiders.ts'
+import { InternalAccess, type InternalAccessOptions, type Mac } from './insiders.ts'
 import { ServedStore } from './served.ts'
 import type { CommitParts } from './service.ts'
 import { Store } from './store.ts'
 import { type OwnStoreOptions, storeKind } from './store-kind.ts'
 import { trialWrite } from './trial-write.ts'
-import { STORE_WORDS } from './words.ts'
+import { STORE_WORDING } from './words.ts'
 
 /** Maximum concurrent calls of all clients. Most of them wait for the disk. */
 const CALLS_MAX = 65_536
@@ -71,7 +71,7 @@ class StandaloneSupervisor extends MemberSupervisor<Store> {
   private readonly storeOptions: OwnStoreOptions
 
   constructor(host: SocketHost, storeOptions: OwnStoreOptions, options: MemberSupervisorOptions) {
-    super(host, STORE_WORDS, options)
+    super(host, STORE_WORDING, options)
     this.storeOptions = storeOptions
   }
 
@@ -89,7 +89,7 @@ export class StoreServer {
   private readonly peers: CommitPeers
   private readonly quotas: ClientQuotas
   /** Null on a node with `trust`. */
-  private readonly insiders: Insiders | null
+  private readonly internalAccess: InternalAccess | null
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
     const { disk, directory: folder, name, snapshotBytes, segmentBytes } = given
@@ -98,10 +98,10 @@ export class StoreServer {
     this.host = host
     this.quotas = new ClientQuotas({ ...CLIENT_LIMITS, ...limits })
     const own: OwnStoreOptions = { onLeaseEnded: lease => this.quotas.ended(lease) }
-    this.insiders =
-      given.callerOf === undefined ? new Insiders(host, this.internalCallOptions(given.mac)) : null
+    this.internalAccess =
+      given.callerOf === undefined ? new InternalAccess(host, this.internalCallOptions(given.mac)) : null
     const onTick = (): void => {
-      this.insiders?.tick()
+      this.internalAccess?.tick()
       this.resolve()
     }
     const hooks = { onTick, onStopped: () => this.peers.close() }
@@ -123,8 +123,8 @@ export class StoreServer {
             ...replicated,
             port,
           })
-    if (this.group !== null && this.insiders !== null)
-      this.group.admits = this.insiders.admits.bind(this.insiders)
+    if (this.group !== null && this.internalAccess !== null)
+      this.group.admits = this.internalAccess.admits.bind(this.internalAccess)
     this.supervisor = this.group ?? new StandaloneSupervisor(host, own, storeOptions)
     this.peers = new CommitPeers(host, {
       store: () => this.current(),
@@ -147,7 +147,7 @@ export class StoreServer {
     }
   }
 
-  private internalCallOptions(mac: Mac | undefined): InsidersOptions {
+  private internalCallOptions(mac: Mac | undefined): InternalAccessOptions {
     return {
       mac,
       people: () => this.supervisor.state?.people ?? null,
@@ -181,14 +181,14 @@ export class StoreServer {
       const bars = (context: RpcContext): boolean =>
         supervisor.state !== null &&
         isBarred?.({ history: supervisor.state.history, isReplicated }, context) === true
-      const { insiders } = server
+      const { internalAccess } = server
       const offered = guarded(service, {
         current: () => server.current(),
-        hasTrust: insiders === null,
-        callerOf: callerOf ?? (context => (insiders!.admits(context) ? INSIDER : null)),
+        hasTrust: internalAccess === null,
+        callerOf: callerOf ?? (context => (internalAccess!.admits(context) ? INSIDER : null)),
         isBarred: bars,
       })
-      if (insiders !== null && group !== null) supervisor.rpc.add(insiders.service)
+      if (internalAccess !== null && group !== null) supervisor.rpc.add(internalAccess.service)
       supervisor.rpc.add(storeV1Service(offered), {
         concurrency: CALLS_MAX,
         // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
@@ -252,7 +252,7 @@ export class StoreServer {
   /** Periodically asks about undecided transactions, and announces decided ones. */
   private resolve(): void {
     if (this.supervisor.state?.isLeading !== true) return
-    this.parts.participant.askAgain()
+    this.parts.participant.retry()
     this.parts.coordinator.resendOutcomes()
     this.parts.sites.resumeStalled()
     this.peers.tick()

@@ -121,8 +121,8 @@ export class StoreService implements StoreV1Service {
     return this.granted(store => store.grantAs(grant))
   }
 
-  private async granted(act: (store: Store) => Promise<Grant>): Promise<GrantReply> {
-    const outcome = await refusalOr(() => act(this.current()))
+  private async granted(action: (store: Store) => Promise<Grant>): Promise<GrantReply> {
+    const outcome = await refusalOr(() => action(this.current()))
     return typeof outcome === 'string'
       ? { isGranted: false, refusal: outcome }
       : { isGranted: true, grant: outcome }

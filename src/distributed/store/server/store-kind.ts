@@ -6,12 +6,12 @@ import { LoggedPeople } from './logged-people.ts'
 import { describeCommand } from './marks.ts'
 import { clusterIn, membersIn, restore } from './restored.ts'
 import { Store, type StoreOptions } from './store.ts'
-import { STORE_WORDS } from './words.ts'
+import { STORE_WORDING } from './words.ts'
 
 export type OwnStoreOptions = Omit<StoreOptions, keyof StateOptions>
 
 export const storeKind = (own: OwnStoreOptions, level = LEVEL): ReplicatedKind<Store> => ({
-  words: STORE_WORDS,
+  wording: STORE_WORDING,
   level: () => level,
   describe: describeCommand,
   apiOf: rpc => new StoreV1Client(rpc),

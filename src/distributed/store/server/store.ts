@@ -73,10 +73,10 @@ import type { LoggedPeople } from './logged-people.ts'
 import { type ChangesCursor, changesFrom } from './reported-changes.ts'
 import { reportedKeys } from './reported-keys.ts'
 import { type Restored, restore } from './restored.ts'
-import { Upkeep, type UpkeepOptions } from './upkeep.ts'
+import { Compactor, type CompactorOptions } from './upkeep.ts'
 import { type Watch, Watches } from './watches.ts'
 
-export interface StoreOptions extends StateOptions, UpkeepOptions {
+export interface StoreOptions extends StateOptions, CompactorOptions {
   readonly onLeaseEnded?: (lease: bigint) => void
 }
 
@@ -101,7 +101,7 @@ export class Store implements ReplicatedState {
   private readonly commands: Commands
   private readonly watches: Watches
   private readonly clock: LeaseClock
-  private readonly upkeep: Upkeep
+  private readonly compactor: Compactor
   private readonly snapshots: Snapshotter
   private loggedPeople: LoggedPeople | undefined
   private isEnded = false
@@ -129,7 +129,7 @@ export class Store implements ReplicatedState {
       afterApply: bytes => {
         this.snapshots.logged(bytes)
         if (!this.isEnded) {
-          this.upkeep.runIfDue()
+          this.compactor.runIfDue()
           this.snapshots.snapshotIfDue()
         }
         this.onApplied?.()
@@ -139,7 +139,7 @@ export class Store implements ReplicatedState {
           ? this.changeLater(command.change, refusal)
           : null,
     })
-    this.upkeep = new Upkeep(
+    this.compactor = new Compactor(
       {
         state,
         leads: () => this.leads,
@@ -312,7 +312,7 @@ export class Store implements ReplicatedState {
 
   /** Retries a change that was refused because keys were locked. */
   private changeLater(change: Change, refusal: unknown): Promise<TxnDone> {
-    return this.locked.again(refusal, async () => this.tryChange(change, false))
+    return this.locked.retry(refusal, async () => this.tryChange(change, false))
   }
 
   private tryChange(change: Change, isPatient: boolean): Promise<TxnDone> {
@@ -435,7 +435,7 @@ export class Store implements ReplicatedState {
 
   /** Discards the history before `revision`. */
   compact(revision: bigint): Promise<void> {
-    return this.upkeep.compact(revision)
+    return this.compactor.compact(revision)
   }
 
   /**

@@ -2,7 +2,7 @@
 import type { SnapshotterOptions } from '../replication/snapshots.ts'
 import type { StoreState } from '../state/state.ts'
 
-export interface UpkeepOptions extends Pick<SnapshotterOptions, 'onUpkeepFailed'> {
+export interface CompactorOptions extends Pick<SnapshotterOptions, 'onUpkeepFailed'> {
   /** Number of revisions to keep, as long as their values total under 256 MiB. Default: 100,000. */
   readonly historyRevisions?: number | undefined
 }
@@ -22,7 +22,7 @@ const HISTORY_SPARE = 1.1
 /** Most bytes of the keys' earlier values; above this, half of the revisions are dropped. */
 const HISTORY_BYTES = 256 * 1024 * 1024
 
-export class Upkeep {
+export class Compactor {
   private readonly target: MaintainedStore
   private readonly historyRevisions: number
   private readonly onFailed: (error: Error) => void
@@ -31,7 +31,7 @@ export class Upkeep {
 
   constructor(
     target: MaintainedStore,
-    { historyRevisions = HISTORY_REVISIONS, onUpkeepFailed = () => {} }: UpkeepOptions,
+    { historyRevisions = HISTORY_REVISIONS, onUpkeepFailed = () => {} }: CompactorOptions,
   ) {
     this.onFailed = onUpkeepFailed
     this.target = target

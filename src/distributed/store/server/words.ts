@@ -1,7 +1,7 @@
 /** How the messages and events of replication speak of a store. */
 import type { StateWording } from '../replication/replicated-state.ts'
 
-export const STORE_WORDS: StateWording = {
+export const STORE_WORDING: StateWording = {
   noun: 'store',
   eventPrefix: 'store',
   configKey: 'services.store',

@@ -67,7 +67,7 @@ export class Decisions {
       this.byHand.delete(name)
       this.latest = decided.id
     }
-    const kept = decided.byHand === null ? this.decided : this.byHand
-    kept.set(name, decided)
+    const table = decided.byHand === null ? this.decided : this.byHand
+    table.set(name, decided)
   }
 }

@@ -137,21 +137,21 @@ export class History {
 
   /**
    * Visits part of a range without building its values; see {@link valueOf}.
-   * @param most - maximum keys to examine, including deleted ones
+   * @param max - maximum keys to examine, including deleted ones
    * @param visit - returns false to stop
    * @returns the rest of the range; null if there is none, or `visit` stopped
    */
   scan(
     range: KeyScan,
     revision: bigint,
-    most: number,
+    max: number,
     visit: (position: VersionPosition) => boolean,
   ): KeyScan | null {
     const last = Number(revision)
     let rest: KeyScan | null = null
     let count = 0
     this.visitKeys(range, last, found => {
-      if (count++ === most) {
+      if (count++ === max) {
         rest = range.isDescending ? { ...range, end: keyAfter(found.key) } : { ...range, key: found.key }
         return false
       }
@@ -161,9 +161,9 @@ export class History {
     return rest
   }
 
-  /** Counts the keys that exist in a range, or in its first part. @param most - about how many keys it may examine */
-  countIn(key: string, end: string, revision: bigint, most: number): PartialCount {
-    return this.keys.count(spanOf(key, end), Number(revision), most)
+  /** Counts the keys that exist in a range, or in its first part. @param max - about how many keys it may examine */
+  countIn(key: string, end: string, revision: bigint, max: number): PartialCount {
+    return this.keys.count(spanOf(key, end), Number(revision), max)
   }
 
   /** Visits at least the keys that exist at a revision. */
@@ -347,7 +347,7 @@ export class History {
         this.forget(position, false)
         if (budget.spend()) yield
       }
-      yield* this.versions.tidy(budget, (from, to) => this.moved(from, to))
+      yield* this.versions.compact(budget, (from, to) => this.moved(from, to))
       this.forgotten = revision
     }
     this.isForgetting = false

@@ -91,7 +91,7 @@ describe('the keys that a read examines, of 30,000', () => {
   const FEW = 300
 
   /** To know whether a key exists, a read has to ask for its number of changes. */
-  function examined(history: History, act: () => void): number {
+  function examined(history: History, action: () => void): number {
     const { versions } = history
     const { changes } = versions
     let count = 0
@@ -99,7 +99,7 @@ describe('the keys that a read examines, of 30,000', () => {
       count++
       return changes.call(versions, position)
     }
-    act()
+    action()
     versions.changes = changes
     return count
   }

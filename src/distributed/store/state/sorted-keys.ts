@@ -147,9 +147,9 @@ export class SortedKeys<T extends Keyed> {
   /**
    * Counts the records of a span that exist at a revision. It examines those at the span's ends, and those near a record
    * that began or ceased to exist later.
-   * @param most - it stops at the next leaf once it has examined so many
+   * @param max - it stops at the next leaf once it has examined so many
    */
-  count(span: KeyBounds, revision: number, most: number): PartialCount {
+  count(span: KeyBounds, revision: number, max: number): PartialCount {
     const result: PartialCount = { count: 0, next: null }
     let examined = 0
     const walk = (node: KeyNode<T>, hasStart: boolean, hasEnd: boolean): void => {
@@ -163,7 +163,7 @@ export class SortedKeys<T extends Keyed> {
       const [from, to] = partOf(node, span)
       for (let i = from; i < to && result.next === null; i++)
         if (node.children.length > 0) walk(node.children[i]!, hasStart && i === from, hasEnd && i === to - 1)
-        else if (i === from && examined >= most) result.next = node.records[i]!.key
+        else if (i === from && examined >= max) result.next = node.records[i]!.key
         else {
           examined++
           if (this.existsAt(node.records[i]!, revision)) result.count++

@@ -204,7 +204,7 @@ export class Versions {
    * Moves live versions out of pages that are mostly empty.
    * @param moved - called with each version's old and new position
    */
-  *tidy(budget: Budget, moved: (from: VersionPosition, to: VersionPosition) => void): Steps<void> {
+  *compact(budget: Budget, moved: (from: VersionPosition, to: VersionPosition) => void): Steps<void> {
     for (const number of [...this.sparse]) {
       // Read these first: the page is freed with its last version.
       const { used, halves } = this.pages[number]!

@@ -126,7 +126,7 @@ export const lineBefore = (bytes: Buffer, end: number): string =>
  * zeros, and no entry of a later batch follows it. Its actions never began.
  * @param first - number of the file's first entry
  */
-export function wholeLength(bytes: Buffer, first: number): number {
+export function intactLength(bytes: Buffer, first: number): number {
   const end = bytes.lastIndexOf(NEWLINE) + 1
   const hole = bytes.indexOf(0)
   if (hole < 0 || hole >= end) return end

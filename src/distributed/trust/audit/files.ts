@@ -5,8 +5,8 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile, DiskLock } from '../../../stack/machine/disk.ts'
-import { readIfThere } from '../../base/whole-file.ts'
-import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, lineBefore, wholeLength } from './entry.ts'
+import { readIfExists } from '../../base/whole-file.ts'
+import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, lineBefore, intactLength } from './entry.ts'
 
 /** Ignores one kind of error. */
 const unless =
@@ -49,8 +49,8 @@ export class AuditFiles {
     let droppedBytes = 0
     for (let first = firsts.at(-1); first !== undefined; first = firsts.at(-1)) {
       const path = this.pathOf(first)
-      const bytes = (await readIfThere(disk, path, AUDIT_FILE_BYTES_MAX))!
-      this.size = wholeLength(bytes, first)
+      const bytes = (await readIfExists(disk, path, AUDIT_FILE_BYTES_MAX))!
+      this.size = intactLength(bytes, first)
       droppedBytes += bytes.length - this.size
       if (this.size > 0) return { last: { line: lineBefore(bytes, this.size), path }, droppedBytes }
       await disk.remove(path)

@@ -68,7 +68,7 @@ export class AuditLog implements Audit {
   head: AuditHead = { number: 0, hash: '', line: '' }
   private readonly options: AuditLogOptions
   private readonly files: AuditFiles
-  private readonly itself: AuditAsker
+  private readonly self: AuditAsker
   private readonly waiting: PendingEntry[] = []
   /** Certificates that this run wrote to the newest file. */
   private chains = new Set<string>()
@@ -84,7 +84,7 @@ export class AuditLog implements Audit {
   private constructor(options: AuditLogOptions) {
     this.options = options
     this.files = new AuditFiles(options.disk, options.directory)
-    this.itself = { by: options.node, proof: 'node' }
+    this.self = { by: options.node, proof: 'node' }
   }
 
   /** @throws StackError `ERR_BUSY` if another node uses the folder, `ERR_DAMAGED`, `ERR_BAD_CONFIG`, errors of the disk */
@@ -105,7 +105,7 @@ export class AuditLog implements Audit {
     return this.isStillFull?.() === true
   }
 
-  record(action: AuditAction, asker = this.itself): Promise<number> {
+  record(action: AuditAction, asker = this.self): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the audit log is closed: the node ends')
       if ((JSON.stringify(action.detail) ?? '').length > DETAIL_BYTES_MAX)
@@ -141,15 +141,15 @@ export class AuditLog implements Audit {
 
   /** @param taken - receives the waiting entries that the write contains */
   private async write(taken: PendingEntry[]): Promise<void> {
-    const { files, unwritten, itself } = this
+    const { files, unwritten, self } = this
     const first = this.head.number + 1
     const isNewFile = files.firsts.length === 0 || files.size >= this.options.fileBytes
     const batch: Batch = { first, head: this.head, text: '', chains: new Set(isNewFile ? [] : this.chains) }
     const keptFrom = [...files.firsts, first].slice(-this.options.files)[0]!
-    if (isNewFile && first > 1) this.add(batch, { action: ROTATED, detail: { keptFrom } }, itself)
+    if (isNewFile && first > 1) this.add(batch, { action: ROTATED, detail: { keptFrom } }, self)
     if (unwritten > 0) {
       const action = this.options.whenFull === 'refuse' ? 'audit.refused' : 'audit.lost'
-      this.add(batch, { action, detail: { entries: unwritten } }, itself)
+      this.add(batch, { action, detail: { entries: unwritten } }, self)
     }
     const firstTaken = batch.head.number + 1
     do {

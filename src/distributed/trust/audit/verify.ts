@@ -18,7 +18,7 @@ import {
   PROOFS,
   parseEntry,
   ROTATED,
-  wholeLength,
+  intactLength,
 } from './entry.ts'
 import { revokedFromMs } from './revoked.ts'
 
@@ -82,7 +82,7 @@ export function* linesOfCopy(files: readonly AuditCopyFile[]): Generator<AuditLi
   let tornBytes = 0
   for (const [at, { name, read }] of files.entries()) {
     const bytes = read()
-    const length = at < files.length - 1 ? bytes.length : wholeLength(bytes, firstEntryOf(name) ?? 1)
+    const length = at < files.length - 1 ? bytes.length : intactLength(bytes, firstEntryOf(name) ?? 1)
     tornBytes = bytes.length - length
     let number = 0
     for (const line of linesIn(bytes.subarray(0, length)))

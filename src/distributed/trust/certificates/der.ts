@@ -63,13 +63,13 @@ function sequenceBytes(der: Uint8Array): number {
 
 /**
  * Runs a decoder on untrusted bytes, and turns each of its failures into one kind of error.
- * @param what - as `a certificate`
+ * @param label - as `a certificate`
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function decodeWhole<T>(
   der: Uint8Array,
   source: string,
-  what: string,
+  label: string,
   maxBytes: number,
   read: () => T,
 ): T {
@@ -82,7 +82,7 @@ export function decodeWhole<T>(
     return read()
   } catch (cause) {
     const reason = cause instanceof DerFault ? cause.message : 'its structure is different'
-    throw new StackError('ERR_BAD_ARGUMENT', `${source} is not ${what}: ${reason}`, {
+    throw new StackError('ERR_BAD_ARGUMENT', `${source} is not ${label}: ${reason}`, {
       cause,
       hint: 'get it again from its source, as PEM or DER',
     })

@@ -261,7 +261,7 @@ export class HeldCredentials implements Credentials {
     for (const der of chain) hash.update(`${der.length}:`).update(der)
     const key = hash.digest('base64')
     const known = this.verified.get(key)
-    const found = known !== undefined && this.isCurrent(known) ? known : this.verifyAnew(chain)
+    const found = known !== undefined && this.isCurrent(known) ? known : this.reverify(chain)
     this.verified.setNewest(key, found)
     return found
   }
@@ -271,7 +271,7 @@ export class HeldCredentials implements Credentials {
     return validityError(path.slice(1), this.wallMs()) === null
   }
 
-  private verifyAnew(chain: readonly Uint8Array[]): VerifiedChain {
+  private reverify(chain: readonly Uint8Array[]): VerifiedChain {
     const path = this.offered.pathOf(chain, this.rootCertificates, this.wallMs())
     const identity = { ...identityOf(path[0]!), untilMs: Math.min(...path.map(({ untilMs }) => untilMs)) }
     this.paths.set(identity.groups, path)

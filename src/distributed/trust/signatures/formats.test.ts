@@ -27,8 +27,8 @@ describe('trust/signatures: formats', () => {
     ['its bytes do not fit', () => verify(signature, Buffer.from('export const a = 2\n'))],
     ['it is 1 B shorter', () => verify(signature, content.subarray(1))],
     ['it is 19 B longer', () => verify(signature, Buffer.concat([content, content]))],
-  ])('refuses: %s', (message, act) => {
-    expect(act).toThrow(message)
+  ])('refuses: %s', (message, action) => {
+    expect(action).toThrow(message)
   })
 
   it('refuses a signature that is cut at any byte, or has any signed byte changed', () => {

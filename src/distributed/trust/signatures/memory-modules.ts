@@ -22,9 +22,9 @@ export interface VerifiedBytes {
 
 const ownRequire = nodeModule.createRequire(CODE_URL)
 
-const refusing = (what: string) =>
+const refusing = (label: string) =>
   function refuse(): never {
-    throw new Error(`signed code cannot use ${what}: it would load files that are not verified`)
+    throw new Error(`signed code cannot use ${label}: it would load files that are not verified`)
   }
 
 export class MemoryModules {

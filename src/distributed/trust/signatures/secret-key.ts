@@ -40,9 +40,9 @@ function mask(bytes: Buffer, password: string): void {
   const operations = Math.max(32_768, Number(bytes.readBigUInt64LE(OPERATIONS)))
   const memoryBytes = Number(bytes.readBigUInt64LE(MEMORY))
   const isBoundByTime = operations < memoryBytes / 32
-  const most = isBoundByTime ? operations / (4 * SCRYPT_R) : memoryBytes / (128 * SCRYPT_R)
+  const max = isBoundByTime ? operations / (4 * SCRYPT_R) : memoryBytes / (128 * SCRYPT_R)
   let N = 2
-  while (2 * N <= most) N *= 2
+  while (2 * N <= max) N *= 2
   const p = isBoundByTime ? 1 : Math.max(1, Math.floor(operations / 4 / N / SCRYPT_R))
   const options = { N, r: SCRYPT_R, p, maxmem: 2 * FULL_COST.memoryBytes }
   const stream = scryptSync(password, bytes.subarray(SALT, OPERATIONS), KEY_BYTES - SECRET, options)

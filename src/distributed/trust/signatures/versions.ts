@@ -5,7 +5,7 @@ import type { SignedFiles } from '../../../node/base/verified-code.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isoTime } from '../../../stack/base/text/timestamp.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readIfThere, replaceWhole } from '../../base/whole-file.ts'
+import { readIfExists, replaceWhole } from '../../base/whole-file.ts'
 import { compareVersions } from './claims.ts'
 
 const FORMAT = 1
@@ -72,7 +72,7 @@ export class LoadedVersions {
   }
 
   private async read(): Promise<LoadedVersion[]> {
-    const bytes = await readIfThere(this.disk, this.path, FILE_BYTES_MAX)
+    const bytes = await readIfExists(this.disk, this.path, FILE_BYTES_MAX)
     return bytes === null ? [] : parseVersions(bytes.toString(), this.path)
   }
 

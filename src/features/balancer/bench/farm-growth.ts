@@ -50,7 +50,7 @@ export async function measureGrowth(
     const found = await farmCapacity(features, mode, sizes, FARM_COSTS, signal)
     arms.push(...found.map(one => armOf(mode, one)))
     const name = `capacity: ${mode}, of linear growth until something else is full`
-    requirements.push(once(name, { atLeast: LINEAR }, '', leastGrowth(found)))
+    requirements.push(once(name, { atLeast: LINEAR }, '', minGrowth(found)))
   }
   return { report: { name: 'capacity', title: titleOf(FARM_COSTS), arms, ratios: [] }, requirements }
 }
@@ -59,7 +59,7 @@ const titleOf = ({ requestUs, linkBits, packetUs, answerBytes }: FarmCosts): str
   `virtual time; a server works ${requestUs} µs for a request, the balancer ${packetUs} µs for a packet; its link has ${linkBits / 1e9} Gbit/s, an answer ${answerBytes.toLocaleString('en')} bytes`
 
 /** The worst fraction of linear scaling, over all farm sizes at which neither link nor balancer is saturated. */
-export function leastGrowth(found: readonly Capacity[]): number {
+export function minGrowth(found: readonly Capacity[]): number {
   const [first] = found
   const each = first!.requestsPerSecond / first!.servers
   const own = found.filter(({ busy }) => busy.link < FULL && busy.balancer < FULL)

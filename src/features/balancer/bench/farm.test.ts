@@ -5,7 +5,7 @@ import { runOf } from '../../../tools/bench/report/run.ts'
 import { runText } from '../../../tools/bench/report/tables.ts'
 import { run } from './farm.ts'
 import { type Capacity, FARM_COSTS, farmCapacity } from './farm-capacity.ts'
-import { leastGrowth } from './farm-growth.ts'
+import { minGrowth } from './farm-growth.ts'
 
 describe('bench/farm', () => {
   it('packets pass with a balancer and without one, and are compared', async () => {
@@ -23,7 +23,7 @@ describe('bench/farm', () => {
   ] as const)('capacity is linear until something is full, here the %s', async (part, costs, sizes) => {
     const found = await farmCapacity(FEATURES, 'nat', sizes, { ...FARM_COSTS, ...costs })
     expect(found.map(({ bottleneck }) => bottleneck)).toEqual([...sizes.slice(1).map(() => 'servers'), part])
-    expect(leastGrowth(found)).toBeGreaterThan(0.95)
+    expect(minGrowth(found)).toBeGreaterThan(0.95)
     expect(found[0]!.requestsPerSecond).toBeCloseTo(1_000_000 / FARM_COSTS.requestUs, -2)
     const last = found.at(-1)!
     expect(last.busy[part]).toBeGreaterThan(0.95)
@@ -35,7 +35,7 @@ describe('bench/farm', () => {
       ...{ servers, requestsPerSecond, bottleneck: link > 0.8 ? 'link' : 'servers' },
       busy: { servers: 0.8, link, balancer: 0.1 },
     })
-    expect(leastGrowth([at(1, 100, 0.1), at(8, 640, 0.85), at(16, 800, 1)])).toBe(0.8)
-    expect(leastGrowth([at(1, 100, 0.1), at(8, 800, 0.85), at(16, 800, 1)])).toBe(1)
+    expect(minGrowth([at(1, 100, 0.1), at(8, 640, 0.85), at(16, 800, 1)])).toBe(0.8)
+    expect(minGrowth([at(1, 100, 0.1), at(8, 800, 0.85), at(16, 800, 1)])).toBe(1)
   })
 })

@@ -158,10 +158,10 @@ it.each([
   ['farm front drain', 2, 'drain needs a backend'],
   ['farm front status 10.0.0.1', 2, 'status takes no backend'],
   ['farm front stop', 2, 'farm has no action "stop"'],
-])('%s is refused with the reason', async (line, code, why) => {
+])('%s is refused with the reason', async (line, code, reason) => {
   const before = await backends()
   const messages = await run(line)
-  expect(messages.stderr).toContain(why)
+  expect(messages.stderr).toContain(reason)
   expect(messages.code).toBe(code)
   expect(await backends()).toEqual(before)
 })

@@ -145,15 +145,15 @@ function farmText({ address, backends, mode, ports, protocol, service }: FarmVie
   const from = service === null ? '' : `, backends of "${service}"`
   const head = `${address} ${protocol} ${ports.join(', ')} (${mode}${from})`
   if (backends.length === 0) return `${head}\n  no backend serves`
-  const most = Math.max(...backends.map(({ share }) => share))
+  const max = Math.max(...backends.map(({ share }) => share))
   const counted = mode === 'requests' ? ['REQUESTS', 'IN HAND'] : ['CONNECTIONS']
-  return `${head}\n${tableText([['BACKEND', 'HEALTH', 'SHARE', '', ...counted], ...backends.map(each => rowOf(each, most))], width)}`
+  return `${head}\n${tableText([['BACKEND', 'HEALTH', 'SHARE', '', ...counted], ...backends.map(each => rowOf(each, max))], width)}`
 }
 
-function rowOf(backend: BackendView, most: number): string[] {
+function rowOf(backend: BackendView, max: number): string[] {
   const { address, connections, port, requests, share, state, weight } = backend
   const host = address.includes(':') && port !== 0 ? `[${address}]` : address
-  const bar = '█'.repeat(most === 0 ? 0 : Math.round((share / most) * BAR))
+  const bar = '█'.repeat(max === 0 ? 0 : Math.round((share / max) * BAR))
   const health = weight === 0 ? `${healthText(state)}, spare` : healthText(state)
   return [
     port === 0 ? address : `${host}:${port}`,

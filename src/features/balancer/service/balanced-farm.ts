@@ -302,12 +302,12 @@ export class BalancedFarm {
 
   /** @param isLeaving - false cancels the drain @throws StackError `ERR_NOT_FOUND` */
   drain(address: string, port: number | null, isLeaving: boolean): void {
-    const meant = this.matching(address, port)
-    for (const backend of meant)
+    const matches = this.matching(address, port)
+    for (const backend of matches)
       if (isLeaving) this.drained.add(keyOf(backend))
       else this.drained.delete(keyOf(backend))
     this.setBackends(
-      this.backends.map(backend => (meant.includes(backend) ? { ...backend, isLeaving } : backend)),
+      this.backends.map(backend => (matches.includes(backend) ? { ...backend, isLeaving } : backend)),
     )
   }
 
@@ -337,9 +337,9 @@ export class BalancedFarm {
   /** Removes a backend and ends its connections. @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
   remove(address: string, port: number | null): void {
     this.refuseNamed()
-    const meant = this.matching(address, port)
-    for (const backend of meant) this.drained.delete(keyOf(backend))
-    this.setBackends(this.backends.filter(backend => !meant.includes(backend)))
+    const matches = this.matching(address, port)
+    for (const backend of matches) this.drained.delete(keyOf(backend))
+    this.setBackends(this.backends.filter(backend => !matches.includes(backend)))
   }
 
   private refuseNamed(): void {

@@ -24,7 +24,7 @@ export interface Backend extends BackendConfig {
   /** When the backend's slow start began; -1 if it has its full share. */
   readonly startedAt: number
   /** When the backend last became healthy again; -Infinity if it never had to recover. */
-  readonly backSince: number
+  readonly recoveredAt: number
   /** Number of consecutive checks that contradicted {@link condition}. */
   readonly against: number
   /** Whether the backend passed its last health check, but has failed to answer after that check. */
@@ -64,7 +64,7 @@ export function withConfigs(
       ...config,
       condition: isChecked ? 'checking' : 'well',
       startedAt: -1,
-      backSince: Number.NEGATIVE_INFINITY,
+      recoveredAt: Number.NEGATIVE_INFINITY,
       against: 0,
       isDoubted: false,
       wasSilent: false,
@@ -92,7 +92,7 @@ export function checked(
     ...backend,
     condition: isHealthy ? 'well' : 'ill',
     startedAt: isHealthy && beginsSlowly ? now : -1,
-    backSince: condition === 'ill' ? now : Number.NEGATIVE_INFINITY,
+    recoveredAt: condition === 'ill' ? now : Number.NEGATIVE_INFINITY,
     against: 0,
     isDoubted: false,
     wasSilent: wasSilent && !isHealthy,
@@ -113,7 +113,7 @@ export const othersCarry = (
 ): boolean => {
   const others = backends.filter(each => each !== beginner)
   const carrying = others.filter(
-    each => mayServe(each) && each.startedAt < 0 && now - each.backSince >= slowStartMs,
+    each => mayServe(each) && each.startedAt < 0 && now - each.recoveredAt >= slowStartMs,
   )
   return others.length > 0 && 2 * carrying.length >= others.length
 }

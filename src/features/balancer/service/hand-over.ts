@@ -15,7 +15,7 @@ import { anyAborted } from '../../../stack/base/abort.ts'
 import { pause } from '../../../stack/base/delay.ts'
 import { tooOldText, UPGRADE_HINT } from '../../../stack/base/too-old.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
-import { FarmLeases, type RivalStanding, Rivals } from './rivals.ts'
+import { FarmLeases, type RivalState, Rivals } from './rivals.ts'
 
 /** Format version of a stored page of connections, in its first four bytes. */
 const FORMAT = 2
@@ -49,7 +49,7 @@ export interface HandOverOptions {
   readonly hold: (address: string) => void
   readonly release: (address: string) => void
   /** Takes the addresses again that are no longer on their links. */
-  readonly holdAgain: () => void
+  readonly reacquire: () => void
   /** Returns a sentence while this balancer could not serve; otherwise null. */
   readonly problem: () => string | null
   /** Lease duration in ms. Another balancer takes over if the lease is not renewed within it. */
@@ -87,7 +87,7 @@ export class HandOver {
       serve: (lease, signal) => this.serve(lease, signal),
       isServing: () => this.holds,
       afterCheck: () => {
-        options.holdAgain()
+        options.reacquire()
         return null
       },
       hasSuccessor: async () => this.rivals!.lists.length > 0,
@@ -159,7 +159,7 @@ export class HandOver {
     return null
   }
 
-  private async standingAmong(rivals: Rivals): Promise<RivalStanding> {
+  private async standingAmong(rivals: Rivals): Promise<RivalState> {
     const before = rivals.oldList
     const standing = await rivals.read()
     if (rivals.oldList !== null && before === null)
@@ -206,7 +206,7 @@ export class HandOver {
     )
   }
 
-  private stop(why: string): void {
+  private stop(reason: string): void {
     const { addresses, onEvent, release } = this.options
     for (const address of addresses) release(address)
     if (!this.holds) return
@@ -217,7 +217,7 @@ export class HandOver {
       role: ['balancer', null],
     })
     if (!this.standby.isClosing)
-      onEvent('warn', 'farm.lost', `answers no longer for ${addresses.join(', ')}: ${why}`)
+      onEvent('warn', 'farm.lost', `answers no longer for ${addresses.join(', ')}: ${reason}`)
   }
 
   private adopt(value: Uint8Array): number {
@@ -287,12 +287,12 @@ class Pages {
     this.flowsOf = flowsOf
   }
 
-  /** Writes some of the changed pages. Pages without connections cost nothing. @param most - maximum number of pages */
-  async write(most: number): Promise<void> {
+  /** Writes some of the changed pages. Pages without connections cost nothing. @param max - maximum number of pages */
+  async write(max: number): Promise<void> {
     const writing: Promise<unknown>[] = []
     const done: number[] = []
     for (const page of this.changed) {
-      if (writing.length === most) break
+      if (writing.length === max) break
       const flows = this.flowsOf(page)
       if (flows.length > 0 || this.written.has(page)) writing.push(this.put(page, flows))
       done.push(page)

@@ -27,7 +27,7 @@ export class FarmLeases extends Leases {
  * `clear`: the holder may serve. `behind`: a rival came first. `overtaken`: a later rival is too old to wait, so the
  * holder must queue again behind it.
  */
-export type RivalStanding = 'clear' | 'behind' | 'overtaken'
+export type RivalState = 'clear' | 'behind' | 'overtaken'
 
 /** The rivals of one lease's holder. */
 export class Rivals {
@@ -60,7 +60,7 @@ export class Rivals {
     return [...new Set(lists)]
   }
 
-  async read(): Promise<RivalStanding> {
+  async read(): Promise<RivalState> {
     const { revision, range } = await this.store.look({ key: QUEUES, end: prefixEnd(QUEUES) })
     this.revision = revision
     const rivals = range.values.flatMap(({ key, value, createRevision: number }) => {

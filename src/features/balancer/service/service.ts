@@ -11,7 +11,7 @@
 
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { lateStore, noStore, storeAt } from '../../../distributed/store/client/late-store.ts'
+import { lazyStore, noStore, storeAt } from '../../../distributed/store/client/late-store.ts'
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/base/packet-balancer.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
 import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
@@ -142,7 +142,7 @@ export class BalancerService {
         const { port, ttlMs } = config.store
         const { runtime } = host
         if (store === null)
-          this.ownStore = lateStore(
+          this.ownStore = lazyStore(
             host,
             storeAt(config.store.addresses, port),
             noStore(runtime, 'farm.no-store'),
@@ -155,7 +155,7 @@ export class BalancerService {
           onEvent,
           hold: each => this.hold(each),
           release: each => this.release(each),
-          holdAgain: () => this.holdAgain(),
+          reacquire: () => this.reacquire(),
           problem: () => this.problem(),
         })
       }
@@ -193,7 +193,7 @@ export class BalancerService {
     this.packets.release(address)
   }
 
-  private holdAgain(): void {
+  private reacquire(): void {
     for (const { address } of this.served.filter(each => each.isMisplaced)) {
       this.release(address)
       this.hold(address)
@@ -212,7 +212,7 @@ export class BalancerService {
   private tick(): void {
     const { clock, timers } = this.host.runtime
     this.packets.tick()
-    if (this.turn === null && this.problem() === null) this.holdAgain()
+    if (this.turn === null && this.problem() === null) this.reacquire()
     if (this.rounds++ % ROUTE_ROUNDS === 0) this.warnOfRoutes()
     timers.arm(this.ticker, after(clock.now(), milliseconds(TICK_MS)))
   }
@@ -265,11 +265,11 @@ export class BalancerService {
     if (found.length === 0)
       throw new StackError('ERR_NOT_FOUND', 'this node balances no such address', { hint })
     if (found.length > 1) {
-      const why =
+      const reason =
         port === null
           ? `which farm is meant? Say --of with its address${address === null ? '' : ' and port'}`
           : 'a farm for TCP and one for UDP share this address and port: change their backends in the node file'
-      throw new StackError('ERR_BAD_ARGUMENT', why, { hint })
+      throw new StackError('ERR_BAD_ARGUMENT', reason, { hint })
     }
     return found[0]!
   }

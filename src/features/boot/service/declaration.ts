@@ -20,9 +20,9 @@ const textThat = (isValid: (text: string) => boolean, message: string) =>
 const matching = (pattern: RegExp, message: string) => v.pipe(v.string(message), v.regex(pattern, message))
 
 /** One item stands for a list of it. */
-const listOf = <Item>(item: v.GenericSchema<Item>, text: string, most = LIST_MAX) =>
+const listOf = <Item>(item: v.GenericSchema<Item>, text: string, max = LIST_MAX) =>
   v.pipe(
-    v.optional(v.union([item, v.pipe(v.array(item), v.maxLength(most, `at most ${most} entries`))]), []),
+    v.optional(v.union([item, v.pipe(v.array(item), v.maxLength(max, `at most ${max} entries`))]), []),
     v.description(text),
     v.transform(given => [given].flat() as Item[]),
   )

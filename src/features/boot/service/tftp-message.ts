@@ -68,9 +68,9 @@ export interface TftpTerms {
 /** Lowers options to the server's bounds, and ignores invalid ones. @param room - largest block that fits the link */
 export function agreeOn({ options }: TftpRead, fileBytes: number, room: number): TftpTerms {
   const agreed = new Map<string, number>()
-  const accept = (name: string, least: number, most: number): number | undefined => {
+  const accept = (name: string, min: number, max: number): number | undefined => {
     const wanted = options.get(name) ?? -1
-    if (wanted >= least) agreed.set(name, Math.min(wanted, most))
+    if (wanted >= min) agreed.set(name, Math.min(wanted, max))
     return agreed.get(name)
   }
   const blockBytes = accept('blksize', BLOCK_BYTES_MIN, Math.min(room, WINDOW_BYTES_MAX)) ?? BLOCK_BYTES

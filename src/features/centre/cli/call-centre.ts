@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../distributed/rpc/stub-types.ts'
-import { isAway } from '../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../distributed/store/client/away.ts'
 import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'
@@ -85,7 +85,7 @@ export async function openCentre(invocation: Invocation): Promise<CentreCall> {
             routes.unshift(...[(error.active && route.to(error.active)) ?? []].flat())
           else if (calls.failed === null) throw error
           else if (!calls.failed.isIdempotent) throw mayHaveRun(error)
-          else if (!isAway(error) && !isGone(error)) throw error
+          else if (!isUnavailable(error) && !isGone(error)) throw error
           failures.push(error)
         }
       }

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path'
-import { readIfThere, replaceWhole } from '../../../distributed/base/whole-file.ts'
+import { readIfExists, replaceWhole } from '../../../distributed/base/whole-file.ts'
 import { mountPackage } from '../../../distributed/trust/signatures/memory-import.ts'
 import type { SigningKey } from '../../../distributed/trust/signatures/minisign.ts'
 import { mounted } from '../../../node/modules/module-path.ts'
@@ -84,7 +84,7 @@ export class DiskImages implements Images {
       if (state !== 'good' && number !== this.lastNumber && !stays) continue
       const path = this.pathOf({ number, state })
       try {
-        const image = parseImage((await readIfThere(this.disk, path, IMAGE_BYTES_MAX))!)
+        const image = parseImage((await readIfExists(this.disk, path, IMAGE_BYTES_MAX))!)
         if (state !== 'failed') for (const release of image.assignment.packages) await this.load(release)
         this.images.push({ number, state, ...image })
       } catch (error) {
@@ -92,11 +92,11 @@ export class DiskImages implements Images {
         this.problems.push(`${path} is not used: ${error.message}`)
       }
     }
-    this.dropTakenBack()
+    this.dropRolledBack()
   }
 
   /** The images of an upgrade that this assignment takes back. */
-  private takenBackBy(assignment: Assignment): StoredImage[] {
+  private rolledBackBy(assignment: Assignment): StoredImage[] {
     const usable = this.images.filter(({ state }) => state !== 'failed')
     const at = usable.findIndex(one => packageSet(one) === packageSet({ assignment }))
     const newer = usable.slice(0, Math.max(0, at))
@@ -104,19 +104,19 @@ export class DiskImages implements Images {
   }
 
   takesBack(assignment: Assignment): boolean {
-    return this.takenBackBy(assignment).length > 0
+    return this.rolledBackBy(assignment).length > 0
   }
 
   /** If the way out of an upgrade has failed, the node goes to the image before that upgrade, and not into it again. */
-  private dropTakenBack(): void {
+  private dropRolledBack(): void {
     const [newest] = this.images
-    const dropped = newest?.state === 'failed' ? this.takenBackBy(newest.assignment) : []
+    const dropped = newest?.state === 'failed' ? this.rolledBackBy(newest.assignment) : []
     this.images = this.images.filter(one => !dropped.includes(one))
   }
 
   private async load(release: Release): Promise<void> {
     if (this.has(release)) return
-    const archive = await readIfThere(this.disk, this.archiveOf(release), ARCHIVE_BYTES_MAX)
+    const archive = await readIfExists(this.disk, this.archiveOf(release), ARCHIVE_BYTES_MAX)
     if (archive === null) throw new StackError('ERR_NOT_FOUND', `its package ${release.name} is missing`)
     this.verified.set(keyOf(release), await openRelease({ release, archive }, this.keys))
   }
@@ -205,7 +205,7 @@ export class DiskImages implements Images {
       Object.assign(active, { reason, code })
       this.images.splice(0, this.images.indexOf(active))
       await this.move(active, 'failed', ++this.lastNumber)
-      this.dropTakenBack()
+      this.dropRolledBack()
       await this.sweep().catch(() => {})
     })
   }
@@ -245,9 +245,9 @@ export class DiskImages implements Images {
     await this.changing
   }
 
-  private change<T>(act: () => Promise<T>): Promise<T> {
+  private change<T>(action: () => Promise<T>): Promise<T> {
     if (this.isClosed) return Promise.reject(new StackError('ERR_STREAM_CLOSED', 'the node has ended'))
-    const done = this.changing.then(act).finally(() => this.onChange())
+    const done = this.changing.then(action).finally(() => this.onChange())
     this.changing = done.catch(() => {})
     return done
   }

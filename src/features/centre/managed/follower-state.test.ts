@@ -117,11 +117,11 @@ describe('a trial', () => {
     expect([state.expire(), state.isOverdue]).toEqual([null, true])
     const { id, reason } = state.takeOverdue()
     expect([id, reason]).toEqual(['b', expect.stringContaining('did not reach the centre')])
-    expect(state.takeBack()?.keys).toEqual(['hosts'])
+    expect(state.rollBack()?.keys).toEqual(['hosts'])
     expect(state.applied).toEqual({ assignment: a, config: before, pending: [] })
-    expect([state.isOverdue, state.takeBack()]).toEqual([false, null])
+    expect([state.isOverdue, state.rollBack()]).toEqual([false, null])
     state.refuse(id, reason, null)
-    state.wentBack(at(30))
+    state.noteRollback(at(30))
     state.missed('away', at(45))
     expect([state.seen, state.refused]).toEqual(['a', null])
   })
@@ -150,7 +150,7 @@ describe('a trial', () => {
     const [confirmed, changed] = [onTrial(), onTrial()]
     confirmed.confirm()
     changed.changeOwn(configOf('own'), ['hosts'])
-    expect([confirmed.takeBack(), changed.takeBack()]).toEqual([null, null])
+    expect([confirmed.rollBack(), changed.rollBack()]).toEqual([null, null])
     expect(changed.applied).toMatchObject({ assignment: b, config: { hosts: 'own', filter: 'old' } })
   })
 
@@ -167,8 +167,8 @@ it.each<[string, (state: FollowerState) => unknown]>([
   ['the end of no change', state => state.endChange()],
   ['accepting what is not in force', state => state.accept('a')],
   ['taking a trial that is not overdue', state => state.takeOverdue()],
-  ['going back without a refusal', state => state.wentBack(at(1))],
-])('an assertion stops %s', (_, act) => {
+  ['going back without a refusal', state => state.noteRollback(at(1))],
+])('an assertion stops %s', (_, action) => {
   const state = onTrial()
-  expect(() => act(state)).toThrow(AssertionError)
+  expect(() => action(state)).toThrow(AssertionError)
 })

@@ -66,7 +66,7 @@ export class FollowerState {
   private undo: Undo | null = null
   private isChanging = false
   /** Time at which a change was taken back for cutting the node off, until the centre has answered. */
-  private wentBackAt: Instant | null = null
+  private rolledBackAt: Instant | null = null
 
   constructor(
     settings: FollowerState['settings'],
@@ -81,7 +81,7 @@ export class FollowerState {
     const isInForce = failure?.id === current?.id
     this.refused = isInForce ? null : (failure?.reason ?? null)
     if (isInForce) return
-    if (failure?.code === 'cut-off') this.wentBackAt = now
+    if (failure?.code === 'cut-off') this.rolledBackAt = now
   }
 
   startServices(): void {
@@ -106,15 +106,15 @@ export class FollowerState {
   }
 
   reached(): void {
-    this.unreachable = this.wentBackAt = null
+    this.unreachable = this.rolledBackAt = null
   }
 
   missed(reason: string, now: Instant): void {
-    const { wentBackAt, settings } = this
+    const { rolledBackAt, settings } = this
     this.unreachable = reason
-    if (wentBackAt === null || now < after(wentBackAt, milliseconds(settings.takeBackMs / 2))) return
+    if (rolledBackAt === null || now < after(rolledBackAt, milliseconds(settings.takeBackMs / 2))) return
     // Going back did not help, so the change was not the cause. Try it again when the centre is back.
-    this.wentBackAt = this.refused = null
+    this.rolledBackAt = this.refused = null
     this.seen = this.applied.assignment?.id ?? null
   }
 
@@ -194,7 +194,7 @@ export class FollowerState {
   }
 
   /** Returns to the state before the trial. @returns null if only a restart can do that */
-  takeBack(): Undo | null {
+  rollBack(): Undo | null {
     const { undo } = this
     this.undo = null
     if (undo !== null) this.applied = undo.to
@@ -202,8 +202,8 @@ export class FollowerState {
   }
 
   /** The node has gone back from an assignment that seemed to cut it off. */
-  wentBack(now: Instant): void {
+  noteRollback(now: Instant): void {
     assert(this.refused !== null, 'an assignment that was taken back is refused')
-    this.wentBackAt = now
+    this.rolledBackAt = now
   }
 }

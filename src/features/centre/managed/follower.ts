@@ -83,7 +83,7 @@ export class CentreFollower implements NodeFollower {
       missesCentreOf: id =>
         !keeper.images.isOnTrial && this.state.unreachable !== null && (this.stores.current ?? id) === id,
       onWritten: () => this.waiting.abort(),
-      onBroken: reason => void this.restartBack(shortened(reason)),
+      onBroken: reason => void this.rollBackByRestart(shortened(reason)),
     })
     this.serving = new Promise(resolve => {
       this.onServing = resolve
@@ -213,7 +213,7 @@ export class CentreFollower implements NodeFollower {
       this.waiting = new AbortController()
       const { signal } = this.waiting
       try {
-        await (this.state.isOverdue ? this.takeBackCutOff() : this.follow(signal))
+        await (this.state.isOverdue ? this.rollBackCutOff() : this.follow(signal))
         this.failures = 0
       } catch (error) {
         if (signal.aborted) continue
@@ -257,7 +257,7 @@ export class CentreFollower implements NodeFollower {
     } catch (error) {
       if (this.isEnded) return
       const reason = reasonOf(error)
-      if (images.isOnTrial || images.current?.onTrial === true) return this.restartBack(reason)
+      if (images.isOnTrial || images.current?.onTrial === true) return this.rollBackByRestart(reason)
       // The node stays within reach of its centre, which can send a repair.
       this.state.endStart(reason)
       this.log('error', 'node.no-services', reason)
@@ -287,12 +287,12 @@ export class CentreFollower implements NodeFollower {
   }
 
   /** @returns false if the node has refused the assignment, or has ended */
-  private async attempt(next: Assignment, act: () => Promise<void>): Promise<boolean> {
+  private async attempt(next: Assignment, action: () => Promise<void>): Promise<boolean> {
     try {
-      if (!this.isEnded) await act()
+      if (!this.isEnded) await action()
     } catch (error) {
       // A bad value or a full disk must not keep the node in an upgrade that is being taken back.
-      if (this.keeper.images.takesBack(next)) await this.restartBack(reasonOf(error))
+      if (this.keeper.images.takesBack(next)) await this.rollBackByRestart(reasonOf(error))
       else if (error instanceof StackError && error.code === 'ERR_DISK_FULL')
         this.refuse(next.id, shortened(`${error.message}; the node tries again by itself`), next)
       else this.refuse(next.id, reasonOf(error))
@@ -369,7 +369,7 @@ export class CentreFollower implements NodeFollower {
       await this.apply(live)
       if (needsWrite) this.vital.requireWrite()
     } catch (error) {
-      await this.takeBack(reasonOf(error))
+      await this.rollBack(reasonOf(error))
       throw error
     }
     const waits = pending.length === 0 ? '' : `; after a restart: ${pending.join(', ')}`
@@ -404,24 +404,24 @@ export class CentreFollower implements NodeFollower {
   private overdue(): void {
     const hang = this.state.expire()
     if (hang === null) this.waiting.abort()
-    else void this.restartBack(hang)
+    else void this.rollBackByRestart(hang)
   }
 
-  private async takeBackCutOff(): Promise<void> {
+  private async rollBackCutOff(): Promise<void> {
     const { unwritten } = this.vital
     const { id, reason } = this.state.takeOverdue(unwritten)
     if (!this.keeper.images.isOnTrial) return
-    await this.takeBack(reason, unwritten === null ? 'cut-off' : 'other')
+    await this.rollBack(reason, unwritten === null ? 'cut-off' : 'other')
     this.refuse(id, reason)
     // A member does not try again by itself: the others might do so at the same moment.
-    if (unwritten === null) this.state.wentBack(this.node.runtime.clock.now())
+    if (unwritten === null) this.state.noteRollback(this.node.runtime.clock.now())
   }
 
   /** Ends a trial: live if that is possible, and otherwise by a restart. */
-  private async takeBack(reason: string, code?: FailureCode): Promise<void> {
+  private async rollBack(reason: string, code?: FailureCode): Promise<void> {
     const { keeper } = this
-    const undo = this.isEnded ? null : this.state.takeBack()
-    if (undo === null) return this.restartBack(reason, code)
+    const undo = this.isEnded ? null : this.state.rollBack()
+    if (undo === null) return this.rollBackByRestart(reason, code)
     this.vital.cancelWrite()
     this.arm(this.trial, this.settings.takeBackMs)
     try {
@@ -431,7 +431,7 @@ export class CentreFollower implements NodeFollower {
       await keeper.images.goBack(reason, code)
       this.vital.watchUpgrade()
     } catch {
-      return this.restartBack(reason, code)
+      return this.rollBackByRestart(reason, code)
     }
     // The assignment before this one was on trial itself.
     if (keeper.images.current?.id !== undo.to.assignment?.id) this.restart(reason)
@@ -442,7 +442,7 @@ export class CentreFollower implements NodeFollower {
     this.restart(`the node restarts for ${cause}`)
   }
 
-  private async restartBack(reason: string, code?: FailureCode): Promise<void> {
+  private async rollBackByRestart(reason: string, code?: FailureCode): Promise<void> {
     if (this.isEnded) return
     const { keeper, node } = this
     this.log('warn', 'centre.refused', reason)

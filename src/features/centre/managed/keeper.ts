@@ -172,7 +172,7 @@ export class NodeSupervisor {
     const { config, directory, disk, events } = this.options
     const images = await openImages(config, directory, disk)
     for (const problem of images.problems) events.add('warn', 'keeper.image-refused', problem)
-    const goBack = async (reason: string): Promise<void> => {
+    const rollBack = async (reason: string): Promise<void> => {
       await images.goBack(reason, this.failure instanceof CutOff ? 'cut-off' : 'other')
       const target = images.current === null ? "the node's own file" : `image ${images.current.id}`
       events.add('warn', 'keeper.went-back', `to ${target}: ${reason}`)
@@ -181,7 +181,7 @@ export class NodeSupervisor {
     const { failure } = this
     if (failure !== null) {
       // While its upgrade is on trial, a confirmed image has not proven itself either.
-      if (images.isOnTrial || images.current?.onTrial === true) await goBack(failure.message)
+      if (images.isOnTrial || images.current?.onTrial === true) await rollBack(failure.message)
       else if (this.failedStarts < FAILED_STARTS_MAX) await this.pause()
       else {
         images.setAside(failure.message)
@@ -189,7 +189,7 @@ export class NodeSupervisor {
       }
       this.failure = null
     }
-    if (!(await images.countStart())) await goBack('the node ended three times during the trial')
+    if (!(await images.countStart())) await rollBack('the node ended three times during the trial')
     return images
   }
 
@@ -252,12 +252,12 @@ export class NodeSupervisor {
   }
 
   /** @returns a function that cancels the call */
-  private later(ms: number, act: () => void): () => void {
+  private later(ms: number, action: () => void): () => void {
     const { machine } = this.options
     const at = after(machine.clock.now(), milliseconds(ms))
     // A distant alarm rings early.
     const ring = (): void => {
-      if (machine.clock.now() >= at) act()
+      if (machine.clock.now() >= at) action()
       else alarm = machine.setAlarm(at, ring)
     }
     let alarm = machine.setAlarm(at, ring)

@@ -8,7 +8,7 @@
  * an upgraded member that cannot reach it rolls back after `takeBackMs` plus `leaseMs`.
  */
 
-import { Again } from '../../../distributed/base/again.ts'
+import { SerialTask } from '../../../distributed/base/again.ts'
 import type { StoreServer } from '../../../distributed/store/server/server.ts'
 import type { StartContext } from '../../../node/steps.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
@@ -38,8 +38,8 @@ export class VitalServices {
   /** The reason why the member has not taken part in a write yet; null if the trial needs none. */
   unwritten: string | null = null
   private readonly options: VitalOptions
-  private readonly writer: Again
-  private readonly checker: Again
+  private readonly writer: SerialTask
+  private readonly checker: SerialTask
   /** Attempts the write. Each trial has its own, so that a write which began in an earlier one confirms no later one. */
   private trial: (() => Promise<boolean>) | null = null
   /** False if the last trial found that the member has no part in a store, so that its health says nothing. */
@@ -52,8 +52,8 @@ export class VitalServices {
 
   constructor(options: VitalOptions) {
     this.options = options
-    this.writer = new Again(options.time, () => this.write())
-    this.checker = new Again(options.time, async () => this.check())
+    this.writer = new SerialTask(options.time, () => this.write())
+    this.checker = new SerialTask(options.time, async () => this.check())
   }
 
   private get server(): StoreServer | null {

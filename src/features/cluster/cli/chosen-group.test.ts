@@ -1,6 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { machineGroupWords } from '../../../distributed/state-machine/words.ts'
+import { machineGroupWording } from '../../../distributed/state-machine/words.ts'
 import { maybeDone } from '../../../distributed/store/client/unanswered.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import { groupAmong } from './chosen-group.ts'
@@ -32,7 +32,7 @@ describe('the group of a cluster command', () => {
   })
 
   it('is named in messages, and in the commands that they advise', () => {
-    const wording = machineGroupWords('seats')
+    const wording = machineGroupWording('seats')
     const refusal = new StoreRefusal('member-missing', undefined, wording)
     const worded = { message: 'that node is not a member of the group of seats' }
     expect(refusal).toMatchObject({

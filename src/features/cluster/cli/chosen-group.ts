@@ -2,7 +2,7 @@
 
 import { MachineV1Client, machineV1Procedures } from '../../../distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../../distributed/state-machine/port.ts'
-import { machineGroupWords } from '../../../distributed/state-machine/words.ts'
+import { machineGroupWording } from '../../../distributed/state-machine/words.ts'
 import { type GroupWording, STORE_GROUP } from '../../../distributed/store/protocol/group-words.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import type { NodeStatus } from '../../../node/node.ts'
@@ -37,12 +37,12 @@ export function groupAmong(
 ): ChosenGroup {
   const running = runHere(stateMachines ?? {})
   const names = running.map(([name]) => name).join(', ')
-  const fitting = running.filter(([name, entry]) =>
+  const matching = running.filter(([name, entry]) =>
     machine === undefined ? (port === undefined ? store == null : port === entry.port) : name === machine,
   )
-  if (fitting.length > 1)
+  if (matching.length > 1)
     throw new UsageError(`${node} runs several state machines: ${names}`, 'choose one: --machine NAME')
-  const [found] = fitting
+  const [found] = matching
   if (found !== undefined) return { machine: found[0], port: port ?? found[1].port }
   if (machine === undefined) return { machine: null, port: port ?? STORE_PORT }
   throw new StackError('ERR_NOT_FOUND', `${node} does not run the state machine ${machine}`, {
@@ -69,7 +69,7 @@ async function chooseGroup(invocation: Invocation, node: string): Promise<Chosen
 export interface GroupInvocation extends Invocation {
   /** Null for the store. */
   readonly machine: string | null
-  readonly words: GroupWording
+  readonly wording: GroupWording
   readonly called: Pick<StoreTarget, 'port' | 'group'>
 }
 
@@ -81,9 +81,9 @@ export const onGroup =
   ): CommandRun =>
   async invocation => {
     const { machine, port } = await chooseGroup(invocation, nodeIn(invocation.args))
-    if (machine === null) return run({ ...invocation, machine, words: STORE_GROUP, called: { port } })
-    const wording = machineGroupWords(machine)
-    return run({ ...invocation, machine, words: wording, called: { port, group: calledMachine(machine) } })
+    if (machine === null) return run({ ...invocation, machine, wording: STORE_GROUP, called: { port } })
+    const wording = machineGroupWording(machine)
+    return run({ ...invocation, machine, wording, called: { port, group: calledMachine(machine) } })
   }
 
 const hintFor = (machine: string): string =>

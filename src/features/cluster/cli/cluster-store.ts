@@ -24,10 +24,10 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
 }
 
 function groupOf(invocation: GroupInvocation, node?: string): Group {
-  const { out, signal, called, words: wording } = invocation
+  const { out, signal, called, wording } = invocation
   return new Group(storeCallerOf(invocation, signal, node, called).link, {
     signal,
-    words: wording,
+    wording,
     log: text => out.note(text),
   })
 }
@@ -35,10 +35,10 @@ function groupOf(invocation: GroupInvocation, node?: string): Group {
 /** A node on another machine is named by its address, and reached through a local node. */
 function groupAt(invocation: GroupInvocation, node: string, via: string): Group {
   if (isIP(node) === 0) return groupOf(invocation, node)
-  const { out, signal, called, words: wording } = invocation
+  const { out, signal, called, wording } = invocation
   const endpoint = { addresses: [node], ...called, hint: called.group?.hint ?? OTHER_HINT }
   const { link } = new NodeStoreCaller(nodeClient(invocation, via), endpoint, signal)
-  return new Group(link, { signal, words: wording, log: text => out.note(text) })
+  return new Group(link, { signal, wording, log: text => out.note(text) })
 }
 
 const OTHER_HINT =
@@ -48,7 +48,7 @@ export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
 
 async function found(invocation: GroupInvocation): Promise<void> {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
-  const { words: wording } = invocation
+  const { wording } = invocation
   const reports: MembersTold[] = []
   // Founding a store cannot be undone, so run all checks first.
   const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
@@ -124,15 +124,15 @@ export const clusterMembers = onGroup(async invocation => {
   report(invocation, { ...reported, members }, new Set(members.filter((_, at) => hangs[at])))
 })
 
-async function changed(invocation: GroupInvocation, act: (group: Group) => Promise<void>): Promise<void> {
+async function changed(invocation: GroupInvocation, action: (group: Group) => Promise<void>): Promise<void> {
   const group = groupOf(invocation)
-  await act(group)
+  await action(group)
   report(invocation, await group.members())
 }
 
 /** @param hung - the members whose disks hang */
 function report(
-  { out, machine, words: wording }: GroupInvocation,
+  { out, machine, wording }: GroupInvocation,
   reported: MembersTold,
   hung = new Set<MemberTold>(),
 ): void {
@@ -173,7 +173,7 @@ function lineOf(
 ): string {
   const answering = !votes ? 'is catching up, and has no vote yet' : isLed ? 'follows' : 'has a vote'
   const role = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : answering
-  const what = diskHangs ? `${leads ? 'leads, but ' : ''}its disk hangs` : role
+  const label = diskHangs ? `${leads ? 'leads, but ' : ''}its disk hangs` : role
   const lag = behind > 0 ? `, ${behind} entries behind` : ''
-  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${what}${lag}`
+  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${label}${lag}`
 }

@@ -1,7 +1,7 @@
 /** A MapReduce job in a simulated lab. Master and workers are the real ones; only their files are in memory. */
 
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { lateStore } from '../../../distributed/store/client/late-store.ts'
+import { lazyStore } from '../../../distributed/store/client/late-store.ts'
 import { Player, type Plays, runSimProgram } from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
@@ -119,7 +119,7 @@ export class LabWordCount extends Player {
 function clusterOf(node: Node): { readonly store: StoreClient; readonly cluster: string } {
   const { cluster, store, port } = node.config.services.member!
   const [address, ...others] = store as [string, ...string[]]
-  return { cluster, store: lateStore(node, { address, others, port }, () => {}) }
+  return { cluster, store: lazyStore(node, { address, others, port }, () => {}) }
 }
 
 function progressText({ master, maps, reduces, progress: { again } }: JobState): string {

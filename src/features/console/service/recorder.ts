@@ -20,7 +20,7 @@ export class ConsoleRecorder {
   readonly isStrict: boolean
   private readonly context: ServiceContext
   /** Sealed transcripts, the oldest first. */
-  private readonly kept: { readonly file: string; readonly bytes: number }[] = []
+  private readonly current: { readonly file: string; readonly bytes: number }[] = []
   private keptBytes = 0
 
   constructor(context: ServiceContext) {
@@ -88,10 +88,10 @@ export class ConsoleRecorder {
   }
 
   private async keep(file: string, bytes: number): Promise<void> {
-    this.kept.push({ file, bytes })
+    this.current.push({ file, bytes })
     this.keptBytes += bytes
-    while (this.keptBytes > KEPT_BYTES || this.kept.length > RETAINED_FILES) {
-      const oldest = this.kept.shift()!
+    while (this.keptBytes > KEPT_BYTES || this.current.length > RETAINED_FILES) {
+      const oldest = this.current.shift()!
       this.keptBytes -= oldest.bytes
       this.note('deleted', { file: oldest.file })
       await rm(join(this.folder!, oldest.file), { force: true })

@@ -105,12 +105,12 @@ export class ConsoleSessions {
     action: string,
     detail: AuditDetail,
     client: ConsoleClient,
-    act: () => void,
+    operation: () => void,
   ): Promise<void> {
     const entry = await this.recorder.record(action, detail, client)
     try {
       if (client.isDone) throw new StackError('ERR_HANGUP', 'the client has left')
-      act()
+      operation()
     } catch (error) {
       this.context.audit?.failed(entry, (error as StackError).code ?? 'ERR_HOST')
       throw error

@@ -10,8 +10,8 @@ const example = (name: string): string => `docs/examples/labs/${name}.yaml`
 
 it('election.yaml: a node that hears nobody does not keep the others from electing one; who comes late hears of it', async () => {
   const { elections } = await simulateLab<ElectionReports>(FEATURES, readLab(example('election')))
-  const of = (number: number, what: string): unknown[] =>
-    elections.flatMap(step => (step.election === number && step.what === what ? [step] : []))
+  const of = (number: number, label: string): unknown[] =>
+    elections.flatMap(step => (step.election === number && step.what === label ? [step] : []))
   // The members nominate and judge after random pauses.
   const memberOf = (step: unknown): string => (step as { member: string }).member
   expect(of(1, 'nominates').map(memberOf).sort()).toEqual(['n1', 'n2', 'n3'])

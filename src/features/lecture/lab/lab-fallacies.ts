@@ -72,7 +72,7 @@ export class LabFallacies extends Player {
   }
 
   /** @returns null if a node died, a request went unanswered, or the time limit was reached */
-  private async play(who: string, act: (scene: Scene) => Promise<Ending>, scene: () => Scene) {
+  private async play(who: string, action: (scene: Scene) => Promise<Ending>, scene: () => Scene) {
     if (this.isStuck) return null
     try {
       const ownScene = scene()
@@ -86,7 +86,7 @@ export class LabFallacies extends Player {
           `it was not done after ${LIMIT_MS / 60_000} minutes; give it less to do, as in times=10`,
         )
       })
-      const ending = await Promise.race([act(ownScene), late, ...dead])
+      const ending = await Promise.race([action(ownScene), late, ...dead])
       this.announce(`${who} ${ending.text}`)
       return ending
     } catch (error) {

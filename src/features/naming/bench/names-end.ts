@@ -63,12 +63,12 @@ async function change(made: Registration, number: number): Promise<number> {
 }
 
 let changes = 0
-answerQuestions(async ({ seconds, changes: least }: NamesQuestion): Promise<NotifyTimes> => {
+answerQuestions(async ({ seconds, changes: min }: NamesQuestion): Promise<NotifyTimes> => {
   entry ??= begin()
   const made = await entry
   const end = performance.now() + seconds * 1_000
   const reported: number[] = []
-  while (performance.now() < end || reported.length < least) {
+  while (performance.now() < end || reported.length < min) {
     await delay(PAUSE_MS)
     reported.push(await change(made, ++changes))
   }

@@ -1,6 +1,6 @@
 /** Connects to the store that holds a node's names, through the node's own stack. */
 
-import { isAway } from '../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../distributed/store/client/away.ts'
 import { StoreClient } from '../../../distributed/store/client/client.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
@@ -17,7 +17,7 @@ const WITHOUT_NAMES =
 /** @param signal - aborts calls; defaults to the command's signal */
 export async function namesStore(invocation: Invocation, signal = invocation.signal): Promise<StoreClient> {
   const api = new StoreV1Client(await namesCaller(invocation, signal))
-  return new StoreClient(Object.assign(api, { isAway }))
+  return new StoreClient(Object.assign(api, { isUnavailable }))
 }
 
 export async function namesCaller(

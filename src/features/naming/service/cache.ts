@@ -116,8 +116,8 @@ export class NameCache implements Mirrored {
 
   /** Waits up to `waitMs` for the cache to be valid and to include `revision`. @returns whether it does */
   async until(revision: bigint, waitMs: number): Promise<boolean> {
-    const isThere = (): boolean => this.isValid && this.book.revision >= revision
-    if (isThere() || this.isOver) return isThere()
+    const exists = (): boolean => this.isValid && this.book.revision >= revision
+    if (exists() || this.isOver) return exists()
     const there = new Promise<void>(resolve => {
       const done = (): void => {
         this.time.timers.cancel(timer)
@@ -125,14 +125,14 @@ export class NameCache implements Mirrored {
         resolve()
       }
       const check = (): void => {
-        if (isThere() || this.isOver) done()
+        if (exists() || this.isOver) done()
       }
       const timer = new Timer(done)
       this.time.timers.arm(timer, after(this.time.clock.now(), milliseconds(waitMs)))
       this.waiting.add(check)
     })
     await this.held(there)
-    return isThere()
+    return exists()
   }
 
   /** Keeps the process alive until `wait` resolves. */

@@ -40,15 +40,15 @@ const HEALTHS: readonly InstanceHealth[] = ['well', 'ill', 'leaving']
 const WORD_MAX = 65_535
 const TEXT_NAME = /^[\x20-\x3c\x3e-\x7e]{1,63}$/
 
-function refuse(what: string, hint?: string): never {
-  throw new StackError('ERR_BAD_ARGUMENT', what, hint === undefined ? {} : { hint })
+function refuse(label: string, hint?: string): never {
+  throw new StackError('ERR_BAD_ARGUMENT', label, hint === undefined ? {} : { hint })
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function checkLabel(text: unknown, what: string, lettersMax = 63): asserts text is string {
+export function checkLabel(text: unknown, label: string, lettersMax = 63): asserts text is string {
   if (!isLabel(text))
     refuse(
-      `the name of ${what} is a label of DNS, not ${JSON.stringify(text)}`,
+      `the name of ${label} is a label of DNS, not ${JSON.stringify(text)}`,
       `use 1 to ${lettersMax} lower-case letters, digits and hyphens, as in "web-1"`,
     )
 }
@@ -80,8 +80,8 @@ export function checkDescribed(given: InstanceFields): void {
       )
   if (!isWord(port) || port === 0) refuse(`a port is a whole number from 1 to ${WORD_MAX}, not ${port}`)
   if (protocol !== 'tcp' && protocol !== 'udp') refuse(`a protocol is "tcp" or "udp", not ${protocol}`)
-  for (const [what, number] of Object.entries({ weight, priority }))
-    if (!isWord(number)) refuse(`a ${what} is a whole number from 0 to ${WORD_MAX}, not ${number}`)
+  for (const [label, number] of Object.entries({ weight, priority }))
+    if (!isWord(number)) refuse(`a ${label} is a whole number from 0 to ${WORD_MAX}, not ${number}`)
   if (!HEALTHS.includes(health)) refuse(`health is one of ${HEALTHS.join(', ')}, not ${health}`)
   checkText(text)
 }

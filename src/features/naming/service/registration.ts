@@ -105,8 +105,8 @@ export class RenewedRegistration implements Registration {
     if (revision >= this.number && found?.number !== this.number) this.lease?.lose()
   }
 
-  private inTurn<T>(act: () => Promise<T>): Promise<T> {
-    const done = this.writing.then(act)
+  private inTurn<T>(action: () => Promise<T>): Promise<T> {
+    const done = this.writing.then(action)
     this.writing = done.catch(() => {})
     return done
   }
@@ -167,11 +167,11 @@ export class RenewedRegistration implements Registration {
   private async stay(): Promise<void> {
     while (!this.signal.aborted) {
       await anyAborted(this.lease!.signal, this.signal)
-      await this.enterAgain()
+      await this.reregister()
     }
   }
 
-  private async enterAgain(): Promise<void> {
+  private async reregister(): Promise<void> {
     const { service, name } = this.described
     while (!this.signal.aborted)
       try {

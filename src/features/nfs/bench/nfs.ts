@@ -33,7 +33,7 @@ const BYTES = 1_000_000_000
 const WRITE = 'MB/s written'
 const READ = 'MB/s read'
 const COPIES = 'user-space copies of a byte read'
-const LEAST = 0.65
+const RATIO_MIN = 0.65
 /** Timeout per copy in ms, long enough for a busy machine. */
 const TIMEOUT_MS = 300_000
 const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs', cmp: 'diffutils' }
@@ -231,7 +231,7 @@ const scenario = (bytes: number): BenchScenario => ({
       figure,
       arm: 'stack',
       against: 'ganesha',
-      limit: { atLeast: LEAST },
+      limit: { atLeast: RATIO_MIN },
     })),
     { figure: COPIES, arm: 'stack', limit: { atMost: 0 } },
   ],

@@ -28,10 +28,10 @@ export class FileServers {
     this.host = host
   }
 
-  /** Runs `act` with the servers until it completes or the command is interrupted. */
+  /** Runs `action` with the servers until it completes or the command is interrupted. */
   static async use<R>(
     invocation: Invocation,
-    act: (servers: FileServers) => Promise<R>,
+    action: (servers: FileServers) => Promise<R>,
   ): Promise<R | undefined> {
     const node = invocation.args.string('node')
     const servers = new FileServers(
@@ -40,7 +40,7 @@ export class FileServers {
     )
     try {
       if (node === undefined) await useTicket(servers.host.runtime, invocation.host.env)
-      return await act(servers)
+      return await action(servers)
     } catch (error) {
       if (!invocation.signal.aborted) throw error
       return undefined

@@ -97,9 +97,9 @@ describe('fs', () => {
     symlinkSync('b/f1', join(here, 'a/l'))
     // What another copy has not finished stays behind.
     writeFileSync(join(here, 'a/.putnext-0123456789abcdef'), 'half')
-    const there = await fs(['cp', '-r', join(here, 'a'), `${url}/data`])
+    const existing = await fs(['cp', '-r', join(here, 'a'), `${url}/data`])
     rmSync(join(here, 'a/.putnext-0123456789abcdef'))
-    expect(there).toMatchObject({ code: 0, stdout: '43 files copied, 2.9 MiB\n' })
+    expect(existing).toMatchObject({ code: 0, stdout: '43 files copied, 2.9 MiB\n' })
     // Whoever has the server could make anybody a program of root's.
     chmodSync(join(data, 'a/x'), 0o4700)
     expect((await fs(['ls', '-l', `${url}/data/a`])).stdout).toMatch(/^-rws------ .* x$/m)

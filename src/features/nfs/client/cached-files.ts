@@ -9,7 +9,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Fattr3 } from '../service/protocol/nfs3-types.ts'
 import { ChangeSender } from './change-sender.ts'
-import { isAway, isStatus, withChange } from './failure.ts'
+import { isUnavailable, isStatus, withChange } from './failure.ts'
 import { fileVersion } from './file-stat.ts'
 import { Files } from './files.ts'
 import { type Held, HeldFiles } from './held-files.ts'
@@ -147,8 +147,8 @@ export class CachedFiles {
     try {
       return (await this.fetch(path, cached)).bytes
     } catch (error) {
-      if (cached === undefined || !isAway(error)) {
-        if (!isAway(error)) this.forget(path)
+      if (cached === undefined || !isUnavailable(error)) {
+        if (!isUnavailable(error)) this.forget(path)
         throw error
       }
       return cached.bytes
@@ -190,7 +190,7 @@ export class CachedFiles {
         await this.put(path, bytes)
         return true
       } catch (error) {
-        if (!isAway(error) || this.isClosed) throw error
+        if (!isUnavailable(error) || this.isClosed) throw error
         mayHaveRun = (error as StackError).mayHaveRun
       }
     this.queuing++
@@ -231,8 +231,8 @@ export class CachedFiles {
   private async reconcile(path: string, change: QueuedChange): Promise<string | null> {
     const { bytes, base, sent } = change
     const checkedAt = this.files.runtime.clock.now()
-    const there = await this.attributesAt(path)
-    const version = there && fileVersion(there)
+    const existing = await this.attributesAt(path)
+    const version = existing && fileVersion(existing)
     let isOurs = version === base
     if (!isOurs && version !== null) {
       // An earlier attempt may have succeeded without an answer.

@@ -2,7 +2,7 @@
 import { backoff, pause } from '../../../stack/base/delay.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { isAway, UnknownChange } from './failure.ts'
+import { isUnavailable, UnknownChange } from './failure.ts'
 import type { QueuedChange, QueuedChanges } from './kept-changes.ts'
 
 /** Pause between attempts, in ms. It grows while the server refuses. */
@@ -87,7 +87,7 @@ export class ChangeSender {
       try {
         await changes.done(path, change, await target.send(path, change))
       } catch (error) {
-        if (this.isClosed || isAway(error) || error instanceof UnknownChange) return 'away'
+        if (this.isClosed || isUnavailable(error) || error instanceof UnknownChange) return 'away'
         first ??= { refusal: error }
         if (!refused.has(change)) target.onRefused(path, change, error as StackError)
         refused.add(change)

@@ -113,20 +113,20 @@ export function endOf(location: CopyPlace, other: CopyPlace): EndAt {
 
 /** @returns where the copy goes */
 async function seatOf({ tree, path }: EndAt, item: Item<unknown>, ownName: string): Promise<Seat> {
-  const there = await tree.find(path)
-  if (there?.type === 'directory')
-    return { parent: there, name: ownName === '.' ? null : nameFrom(ownName, item) }
-  if (there !== null && item.type === 'directory')
+  const existing = await tree.find(path)
+  if (existing?.type === 'directory')
+    return { parent: existing, name: ownName === '.' ? null : nameFrom(ownName, item) }
+  if (existing !== null && item.type === 'directory')
     throw new StackError('ERR_BAD_ARGUMENT', `${path} is there already, and is not a directory`)
   if (path.endsWith('/') && item.type !== 'directory')
     throw new StackError('ERR_NOT_FOUND', `${path}: there is no such directory`)
-  if (there !== null && there.type !== 'file') throw noFile(path, there.type)
+  if (existing !== null && existing.type !== 'file') throw noFile(path, existing.type)
   const above = path.replace(/\/+$/, '').replace(/[^/]+$/s, '')
   const parent = await tree.find(above === '' ? '.' : above)
   if (parent === null) throw new StackError('ERR_NOT_FOUND', `${above}: there is no such directory`)
   if (parent.type !== 'directory') throw new StackError('ERR_BAD_ARGUMENT', `${above} is not a directory`)
   const name = toWireName(lastName(path))
-  return { parent, name: there !== null && isVague(name) ? there.name : name }
+  return { parent, name: existing !== null && isVague(name) ? existing.name : name }
 }
 
 /** Returns the copy's name. A followed link keeps its own name, not its target's. */

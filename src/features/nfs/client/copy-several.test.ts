@@ -29,16 +29,16 @@ it('has eight files on their way, and reports the progress of all', async () => 
   const { volume } = await files.find('to')
   const create = volume.create.bind(volume)
   const eighth = Promise.withResolvers<void>()
-  let [begun, most] = [0, 0]
+  let [begun, max] = [0, 0]
   let last: CopyProgress | null = null
   volume.create = async (...args) => {
-    most = Math.max(most, ++begun - (last?.files ?? 0))
+    max = Math.max(max, ++begun - (last?.files ?? 0))
     if (begun === 8) eighth.resolve()
     await eighth.promise
     return create(...args)
   }
   expect(await copy(ALL, { onProgress: now => (last = now) })).toMatchObject({ files: 40, bytes: 200 })
-  expect(most).toBe(8)
+  expect(max).toBe(8)
   expect(last).toMatchObject({ files: 40, bytes: 200 })
   expect(readdirSync(served.path('to')).sort()).toEqual(NAMES.toSorted())
 })
@@ -61,7 +61,7 @@ it('begins no file after an interruption, and leaves no temporary one', async ()
     code: 'ERR_CONN_ABORTED',
     mayHaveRun: true,
   })
-  const there = readdirSync(served.path('to'))
-  expect(there.length).toBeLessThanOrEqual(8)
-  expect(NAMES).toEqual(expect.arrayContaining(there))
+  const existing = readdirSync(served.path('to'))
+  expect(existing.length).toBeLessThanOrEqual(8)
+  expect(NAMES).toEqual(expect.arrayContaining(existing))
 })

@@ -54,12 +54,12 @@ function state(name: string): unknown[] {
 }
 
 const here = (path: string): CopyPlace => `${served.directory}/${path}`
-const there = (path: string): CopyPlace => ({ files, path })
+const existing = (path: string): CopyPlace => ({ files, path })
 
 describe.each([
-  ['to a server', here, there],
-  ['from a server', there, here],
-  ['between servers', there, there],
+  ['to a server', here, existing],
+  ['from a server', existing, here],
+  ['between servers', existing, existing],
 ] as const)('nfs-client: a copy %s', (_, source, target) => {
   const copy = (from: string, to: string, options: CopyOptions = {}) =>
     copyFiles(source(from), target(to), { recursive: true, ...options })
@@ -135,7 +135,7 @@ describe('nfs-client: copies', () => {
   it('a link in a local directory leads no file out of it', async () => {
     secret('outside')
     symlinkSync('../outside', at('to/a'))
-    await expect(copyFiles(there('from/.'), at('to'), { recursive: true })).rejects.toThrow('leads out of')
+    await expect(copyFiles(existing('from/.'), at('to'), { recursive: true })).rejects.toThrow('leads out of')
     expect(state('outside')[0]).toBe('old')
   })
 
@@ -156,7 +156,7 @@ describe('nfs-client: copies', () => {
 
   it('a copy that ends halfway says that it has changed files', async () => {
     refuse('write', 'NFS3ERR_NOSPC')
-    const copying = copyFiles(at('from'), there('to'), { recursive: true })
+    const copying = copyFiles(at('from'), existing('to'), { recursive: true })
     await expect(copying).rejects.toMatchObject({ code: 'ERR_DISK_FULL', mayHaveRun: true })
   })
 })

@@ -79,7 +79,7 @@ export class Copy<S, T> {
    */
   async run(item: Item<S>, parent: Item<T>, name: string | null): Promise<Copied> {
     this.into = parent.id
-    checkApart(item, parent)
+    checkDisjoint(item, parent)
     try {
       if (name === null) await this.inside(item, parent)
       else await this.one(item, parent, name)
@@ -118,7 +118,7 @@ export class Copy<S, T> {
   }
 
   private async inside(item: Item<S>, directory: Item<T>): Promise<void> {
-    checkApart(item, directory)
+    checkDisjoint(item, directory)
     if (item.id === this.into) throw intoItself(item)
     this.top ??= directory
     for (const each of await this.source.list(item))
@@ -126,9 +126,9 @@ export class Copy<S, T> {
   }
 
   /** @throws only errors that must end the whole copy */
-  private async orNot({ path }: Item<S>, act: () => Promise<void>): Promise<void> {
+  private async orNot({ path }: Item<S>, action: () => Promise<void>): Promise<void> {
     try {
-      await act()
+      await action()
     } catch (error) {
       if (!isOfOneFile(error) || error instanceof IntoItself) throw error
       this.done.failed.push({ path, error })
@@ -192,7 +192,7 @@ export class Copy<S, T> {
 }
 
 /** @throws StackError if a directory would be copied into itself */
-function checkApart(item: Item<unknown>, target: Item<unknown>): void {
+function checkDisjoint(item: Item<unknown>, target: Item<unknown>): void {
   if (item.type === 'directory' && item.id === target.id) throw intoItself(item)
 }
 

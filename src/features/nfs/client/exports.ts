@@ -62,7 +62,7 @@ export class Exports {
 
   private async volumeOf(names: readonly string[], path: string): Promise<Volume> {
     const known = (): string[] => [...(this.listed ?? []).map(one => one.path), ...this.unlisted]
-    if (bestOf(known(), names) === null) await this.list().catch(unlessAway)
+    if (bestOf(known(), names) === null) await this.list().catch(unlessUnavailable)
     const best = bestOf(known(), names)
     let failure: unknown = null
     if (best !== null)
@@ -81,7 +81,7 @@ export class Exports {
         this.unlisted.add(path)
         return volume
       } catch (error) {
-        unlessAway(error)
+        unlessUnavailable(error)
         if (known().length === 0 && isStatus(error, 'NFS3ERR_ACCES')) failure ??= error
       }
     }
@@ -131,19 +131,19 @@ export class Exports {
 /** Returns the longest export that contains the path. */
 function bestOf(exports: readonly string[], names: readonly string[]): string | null {
   let best: string | null = null
-  let most = -1
+  let max = -1
   for (const path of exports) {
     const own = pathNames(path)
-    if (own.length <= most || own.length > names.length || own.some((name, at) => name !== names[at]))
+    if (own.length <= max || own.length > names.length || own.some((name, at) => name !== names[at]))
       continue
     best = path
-    most = own.length
+    max = own.length
   }
   return best
 }
 
 /** Ignores a refusal by the server. @throws the error if the server did not answer */
-function unlessAway(error: unknown): void {
+function unlessUnavailable(error: unknown): void {
   const reason = error instanceof RpcError || !(error instanceof Error) ? error : error.cause
   const isAnswer = reason instanceof RpcError ? reason.outcome === 'answered' : error instanceof FilesError
   if (!isAnswer) throw error

@@ -158,7 +158,7 @@ function nameOf(status: number): StatusName | null {
 }
 
 /** True if the server did not answer. */
-export function isAway(error: unknown): boolean {
+export function isUnavailable(error: unknown): boolean {
   const reason = error instanceof RpcError ? error : (error as Error).cause
   return reason instanceof RpcError && reason.outcome !== 'answered'
 }

@@ -332,14 +332,14 @@ export class Files {
     return this.within(path, (volume, names) => seatOf(volume, names, path, follows))
   }
 
-  /** Runs `act` in a path's export, and retries if the export was recreated and so has a new handle. */
-  private async within<R>(path: string, act: (volume: Volume, names: string[]) => Promise<R>): Promise<R> {
-    for (let isAgain = false; ; isAgain = true) {
+  /** Runs `action` in a path's export, and retries if the export was recreated and so has a new handle. */
+  private async within<R>(path: string, action: (volume: Volume, names: string[]) => Promise<R>): Promise<R> {
+    for (let isRetry = false; ; isRetry = true) {
       const { volume, names } = await this.exported.find(this.full(path))
       try {
-        return await act(volume, names)
+        return await action(volume, names)
       } catch (error) {
-        if (isAgain || !isStatus(error, 'NFS3ERR_STALE', 'NFS3ERR_BADHANDLE')) throw error
+        if (isRetry || !isStatus(error, 'NFS3ERR_STALE', 'NFS3ERR_BADHANDLE')) throw error
         this.exported.forget(volume)
       }
     }

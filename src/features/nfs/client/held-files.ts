@@ -21,7 +21,7 @@ export class HeldFiles {
   private readonly runtime: Runtime
   private readonly held = new Map<string, Held>()
   private session: Begun | null = null
-  private goodUntil = 0
+  private validUntil = 0
   private isClosed = false
 
   /** @param caller - the NFS connection */
@@ -36,7 +36,7 @@ export class HeldFiles {
     const session = await this.cache.begin().catch(() => null)
     if (session === null || session.termMs === 0 || this.isClosed) return false
     this.session = session
-    this.goodUntil = this.endOf(session, sentAt)
+    this.validUntil = this.endOf(session, sentAt)
     void this.listen(session)
     return true
   }
@@ -46,7 +46,7 @@ export class HeldFiles {
   }
 
   isGood(held: readonly Held[]): boolean {
-    return this.runtime.clock.now() < this.goodUntil && held.every(({ isCalled }) => !isCalled)
+    return this.runtime.clock.now() < this.validUntil && held.every(({ isCalled }) => !isCalled)
   }
 
   /** @returns null if the server does not grant a lease on every file */
@@ -81,7 +81,7 @@ export class HeldFiles {
         continue
       }
       if (!called.isKnown) break
-      this.goodUntil = this.endOf(session, sentAt)
+      this.validUntil = this.endOf(session, sentAt)
       number = called.number
       for (const file of called.files) this.drop(keyOf(file))
     }

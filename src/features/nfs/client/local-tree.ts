@@ -58,7 +58,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     let location = toWireName(path)
     let found = await statsAt(location)
     if (found === null && isVague(nameOf(location))) {
-      location = await this.meant(location)
+      location = await this.resolveLossyName(location)
       found = await statsAt(location)
     }
     return found === null ? null : itemOf(location, nameOf(location), found)
@@ -85,7 +85,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   /** Finds a name that is not valid UTF-8 by its lossy form, since a command line cannot carry the invalid bytes. */
-  private async meant(location: string): Promise<string> {
+  private async resolveLossyName(location: string): Promise<string> {
     const above = location.replace(/[^/]*\/*$/, '')
     const names = await readdir(raw(above || '.'), { encoding: 'latin1' }).catch(() => [])
     const found = alike(
@@ -206,9 +206,9 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     location: string,
     make: (draft: string) => Promise<void>,
   ): Promise<void> {
-    const there = await lstat(raw(location), BIG).then(typeOf, () => 'file')
-    if (there === 'device' || there === 'pipe' || there === 'socket')
-      throw noFile(fromWireName(location), there)
+    const existing = await lstat(raw(location), BIG).then(typeOf, () => 'file')
+    if (existing === 'device' || existing === 'pipe' || existing === 'socket')
+      throw noFile(fromWireName(location), existing)
     const draft = below(parent.location, draftName(this.runtime))
     try {
       await make(draft)

@@ -96,12 +96,12 @@ export class PatientCaller implements RpcCaller {
 
   /**
    * Repeats a call until the server answers it.
-   * @param act - runs again if its answer was lost
+   * @param action - runs again if its answer was lost
    * @throws StackError `ERR_TIMED_OUT` if the server was unreachable for longer than `patienceMs`, with the last
-   * `RpcError` as its cause; or the server's refusal of the protocol. Only the caller knows whether `act` changes
+   * `RpcError` as its cause; or the server's refusal of the protocol. Only the caller knows whether `action` changes
    * anything, so it sets `mayHaveRun`.
    */
-  async answered<R extends { readonly status: number }>(act: () => Promise<R>): Promise<R> {
+  async answered<R extends { readonly status: number }>(action: () => Promise<R>): Promise<R> {
     const { clock } = this.runtime
     const { signal } = this.options
     const begun = clock.now()
@@ -109,7 +109,7 @@ export class PatientCaller implements RpcCaller {
     try {
       for (let failures = 0; ; failures++) {
         try {
-          const answer = await act()
+          const answer = await action()
           const isPutOff = answer.status === Nfsstat3.NFS3ERR_JUKEBOX
           if (!isPutOff || clock.now() >= end) return answer
           if (clock.now() - begun >= SILENCE_MS * 1_000) this.report('busy', true)
@@ -129,9 +129,9 @@ export class PatientCaller implements RpcCaller {
 
   /** Rewords the error of an unanswered call for users who do not know RPC. */
   private explained(error: unknown): unknown {
-    const isAway =
+    const isUnavailable =
       error instanceof RpcError && error.outcome !== 'answered' && error.code !== 'ERR_CONN_ABORTED'
-    if (!isAway) return error
+    if (!isUnavailable) return error
     const { name, patienceMs } = this.options
     const { gone } = this.runtime
     if (gone !== null)

@@ -19,10 +19,10 @@ export type FileSource = Uint8Array | AsyncIterable<Uint8Array>
 /** Name prefix of temporary files. */
 export const DRAFT = '.putnext-'
 /** Time limit for cleaning up after a failure, in ms: the server may be unreachable. */
-const TIDY_MS = 2_000
+const CLEANUP_MS = 2_000
 const ACL_TIMES = 16
-const TIDY_TIMES = 3
-const TIDY_PAUSE_MS = 25
+const CLEANUP_TRIES = 3
+const CLEANUP_PAUSE_MS = 25
 /** Maximum number of leftover temporary files remembered for cleanup. */
 const DRAFTS_MAX = 1_024
 
@@ -151,7 +151,7 @@ export async function replaceByDraft(
     })
   } catch (thrown) {
     if (thrown instanceof FilesError && !isMade && !thrown.mayHaveRun) throw thrown
-    const fate = await tidy(volume, dir, draft, isMade ? 0 : TIDY_TIMES, runtime)
+    const fate = await cleanUp(volume, dir, draft, isMade ? 0 : CLEANUP_TRIES, runtime)
     const mayHaveRun = mayBeRenamed && fate !== 'removed'
     const error = withChange(
       thrown instanceof UnknownChange && !mayHaveRun ? thrown.cause : thrown,
@@ -180,21 +180,21 @@ export function draftName({ identity }: Runtime): string {
 /** Removes the temporary files left while the server was unreachable. A refusal is final, and is not retried. */
 async function removeDrafts({ drafts, nfs }: Volume): Promise<void> {
   for (const draft of drafts.splice(0))
-    await nfs.remove({ object: draft }, { timeoutMs: TIDY_MS }).catch(() => drafts.push(draft))
+    await nfs.remove({ object: draft }, { timeoutMs: CLEANUP_MS }).catch(() => drafts.push(draft))
 }
 
 /** Removes a draft. @param more - how many more times to check for a file that the server may still be creating */
-async function tidy(
+async function cleanUp(
   volume: Volume,
   dir: NfsFh3,
   name: string,
   more: number,
   runtime: Runtime,
 ): Promise<'removed' | 'absent' | 'left'> {
-  const answer = await volume.nfs.remove({ object: { dir, name } }, { timeoutMs: TIDY_MS }).catch(() => null)
+  const answer = await volume.nfs.remove({ object: { dir, name } }, { timeoutMs: CLEANUP_MS }).catch(() => null)
   if (answer?.status !== Nfsstat3.NFS3ERR_NOENT)
     return answer?.status === Nfsstat3.NFS3_OK ? 'removed' : 'left'
   if (more === 0) return 'absent'
-  await delay(runtime, TIDY_PAUSE_MS)
-  return tidy(volume, dir, name, more - 1, runtime)
+  await delay(runtime, CLEANUP_PAUSE_MS)
+  return cleanUp(volume, dir, name, more - 1, runtime)
 }

@@ -189,10 +189,10 @@ export class ServerLink {
         : 'check the address, and that an NFS server runs there; its port can be named'
     // The connection was established, but no valid reply arrived.
     const isSilent = call?.outcome === 'unknown'
-    const why = isSilent
+    const reason = isSilent
       ? 'something takes connections there, but answers no calls'
       : (call?.detail ?? error.message)
-    const outcome = denied === undefined ? `cannot be reached: ${why}` : `denied the call: ${denied}`
+    const outcome = denied === undefined ? `cannot be reached: ${reason}` : `denied the call: ${denied}`
     return new StackError(error.code, `${what} at ${this.name} ${outcome}`, {
       cause: error,
       mayHaveRun: false,

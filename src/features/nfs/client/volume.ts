@@ -92,8 +92,8 @@ export class Volume {
   }
 
   /** Makes a call that can be repeated without harm. @param path - for messages @throws FilesError */
-  async ask<R extends Answer>(path: string, act: () => Promise<R>): Promise<Done<R>> {
-    const answer = await this.caller.answered(act)
+  async ask<R extends Answer>(path: string, action: () => Promise<R>): Promise<Done<R>> {
+    const answer = await this.caller.answered(action)
     if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, path)
     return answer as Done<R>
   }
@@ -106,13 +106,13 @@ export class Volume {
    */
   private async change<R extends Answer>(
     path: string,
-    act: () => Promise<R>,
+    action: () => Promise<R>,
     check?: () => Promise<void>,
   ): Promise<Done<R>> {
     let isLost = false
     const attempt = async (): Promise<R> => {
       if (isLost) await check?.()
-      return act().catch(error => {
+      return action().catch(error => {
         isLost ||= !(error instanceof StackError) || error.mayHaveRun
         throw error
       })
@@ -131,10 +131,10 @@ export class Volume {
     { dir, name }: Diropargs3,
     path: string,
     known: NfsFh3 | undefined,
-    act: () => Promise<R>,
+    action: () => Promise<R>,
   ): Promise<void> {
     const file = known ?? (await this.lookup(dir, name, path)).handle
-    await this.change(path, act, async () => {
+    await this.change(path, action, async () => {
       if (!(await this.isAt(dir, name, file, path))) throw new FilesError(Nfsstat3.NFS3ERR_NOENT, path)
     })
   }

@@ -141,8 +141,8 @@ function tooManyLinks(path: string): StackError {
   })
 }
 
-function outside(path: string, what: string): StackError {
-  return new StackError('ERR_NOT_SUPPORTED', `${path}: ${what} leads out of the export`, {
+function outside(path: string, label: string): StackError {
+  return new StackError('ERR_NOT_SUPPORTED', `${path}: ${label} leads out of the export`, {
     hint: 'name the file by a path within the export',
   })
 }

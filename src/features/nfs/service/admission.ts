@@ -10,7 +10,7 @@ import { trustOf } from '../../../stack/transport/trust.ts'
 import type { Exported } from './exported.ts'
 
 /** `nobody`: the caller may use the export, but not as the user that it names. */
-export type ClientStanding = 'believed' | 'nobody' | 'wrong host' | 'wrong port'
+export type ClientTrust = 'believed' | 'nobody' | 'wrong host' | 'wrong port'
 
 /** Only root can call from a lower port. */
 const FIRST_UNPRIVILEGED_PORT = 1_024
@@ -39,7 +39,7 @@ export class ExportAdmission {
     this.runtime = runtime
   }
 
-  standing(exported: Exported, context: RpcContext): ClientStanding {
+  standing(exported: Exported, context: RpcContext): ClientTrust {
     const { identity } = context.principal
     const { address, isPrivileged } = this.weakestOf(exported, context)
     if (address === null || !exported.admits(address)) return 'wrong host'
@@ -81,7 +81,7 @@ export class ExportAdmission {
     return peer
   }
 
-  private explain({ name, isInsecure }: Exported, peer: Peer, standing: ClientStanding): void {
+  private explain({ name, isInsecure }: Exported, peer: Peer, standing: ClientTrust): void {
     const now = this.runtime.clock.now()
     if (now < this.quietUntil) return
     const address = peer.text

@@ -127,9 +127,9 @@ it.runIf(process.getuid?.() === 0)(
       const call = draw(prng)
       child.send(call)
       const [[wanted], result] = await Promise.all([once(child, 'message'), users.get(call.uid)!.make(call)])
-      const what = `call ${i}: ${JSON.stringify(call)}`
-      expect(result, what).toBe(wanted)
-      expect(stateOf(site.directory), what).toEqual(stateOf(local))
+      const label = `call ${i}: ${JSON.stringify(call)}`
+      expect(result, label).toBe(wanted)
+      expect(stateOf(site.directory), label).toEqual(stateOf(local))
       seen.add(/^E[A-Z]+$/.test(result) ? result : call.call)
     }
     // Each kind of call has succeeded, and each common error has occurred.

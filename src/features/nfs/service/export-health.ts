@@ -72,9 +72,9 @@ class ExportDirectory {
       this.found = null
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException
-      const why = code === 'ENOENT' ? `there is no directory ${this.options.directory}` : message
+      const reason = code === 'ENOENT' ? `there is no directory ${this.options.directory}` : message
       this.identity = null
-      this.found = error instanceof StackError ? message : `export ${this.name}: ${why}`
+      this.found = error instanceof StackError ? message : `export ${this.name}: ${reason}`
     }
     this.pending = null
   }

@@ -1,6 +1,6 @@
 /** What a file server needs to do its job: its directories, and the link of the address that its clients use. */
 
-import { Again } from '../../../distributed/base/again.ts'
+import { SerialTask } from '../../../distributed/base/again.ts'
 import type { AddressLinks } from '../../../node/base/address-link.ts'
 import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
@@ -15,7 +15,7 @@ export class ServerHealth {
   readonly virtualAddress: ServedAddress | null
   private readonly links: AddressLinks
   private readonly addresses: ServedAddress[] = []
-  private readonly examining: Again
+  private readonly examining: SerialTask
 
   constructor(time: TimeSource, links: AddressLinks, { exports, address, virtualAddress }: NfsServerOptions) {
     this.links = links
@@ -24,7 +24,7 @@ export class ServerHealth {
     if (this.virtualAddress !== null) this.addresses.push(this.virtualAddress)
     if (address !== undefined && !['0.0.0.0', '::'].includes(address) && !address.includes('%'))
       this.addresses.push(new ServedAddress(links, address))
-    this.examining = new Again(time, async () => {
+    this.examining = new SerialTask(time, async () => {
       await this.directories.examine()
       this.examining.in(EXAMINE_MS)
     })

@@ -5,7 +5,7 @@
 import { closeSync } from 'node:fs'
 import { opendir } from 'node:fs/promises'
 import { nullIf } from '../../../stack/host/file/calls.ts'
-import { itself, withFile } from './file/host-files.ts'
+import { procPath, withFile } from './file/host-files.ts'
 import { formerKeyOf } from './file/key.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { HINTS_MAX, nameHint } from './handle.ts'
@@ -86,7 +86,7 @@ export class Search {
 
   private async below(directory: OpenFile, depth: number, query: Query): Promise<OpenFile | null> {
     const { hints } = query
-    const entries = await opendir(itself(directory.fd), { encoding: 'latin1' }).catch(unreadable)
+    const entries = await opendir(procPath(directory.fd), { encoding: 'latin1' }).catch(unreadable)
     const inner: string[] = []
     for await (const { name } of entries ?? []) {
       if (--query.namesLeft < 0) return null

@@ -30,7 +30,7 @@ export interface SharedServerOptions extends NfsServerOptions {
   /** Called when this node starts serving. The function it returns is called when serving stops. */
   readonly onServing: (server: NfsServer) => Promise<() => Promise<void>>
   /** Called with the reason when this node stops serving while it is still running. */
-  readonly onLost: (why: string) => void
+  readonly onLost: (reason: string) => void
   readonly onTrouble: (error: Error) => void
   /** Called when this node can no longer serve, and with null when it can again. */
   readonly onHealth: (problem: string | null) => void

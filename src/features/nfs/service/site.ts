@@ -182,10 +182,10 @@ export class CallTarget {
     closeSync(this.fd)
   }
 
-  /** Runs `act`, then releases this target. */
-  async during<T>(act: (target: CallTarget) => Promise<T> | T): Promise<T> {
+  /** Runs `action`, then releases this target. */
+  async during<T>(action: (target: CallTarget) => Promise<T> | T): Promise<T> {
     try {
-      return await act(this)
+      return await action(this)
     } finally {
       this.release()
     }
@@ -259,14 +259,14 @@ export class NfsSite {
   async answer<R>(
     handle: NfsFh3,
     context: RpcContext,
-    act: (target: CallTarget) => Promise<R> | R,
+    action: (target: CallTarget) => Promise<R> | R,
     refuse: (status: FailedStatus, target: CallTarget | null) => R,
   ): Promise<R> {
     let target: CallTarget | null = null
     this.answering++
     try {
       target = await this.target(handle, context)
-      return await act(target)
+      return await action(target)
     } catch (error) {
       const status = nfsStatusOf(error)
       if (status === null) throw error
@@ -281,13 +281,13 @@ export class NfsSite {
   result<Done, Failed>(
     handle: NfsFh3,
     context: RpcContext,
-    act: (target: CallTarget) => Promise<Done> | Done,
+    action: (target: CallTarget) => Promise<Done> | Done,
     refuse: (target: CallTarget | null) => Failed,
   ): Promise<Result<Done, Failed>> {
     return this.answer<Result<Done, Failed>>(
       handle,
       context,
-      async target => ({ status: Nfsstat3.NFS3_OK, resok: await act(target) }),
+      async target => ({ status: Nfsstat3.NFS3_OK, resok: await action(target) }),
       (status, target) => ({ status, resfail: refuse(target) }),
     )
   }

@@ -18,7 +18,7 @@ const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z$/
 export class Snapshots {
   private readonly runtime: Runtime
   private readonly exported: Pick<Exported, 'name' | 'directory'>
-  private readonly place: string
+  private readonly path: string
   private readonly options: SnapshotOptions
   private readonly admit: () => void
   private readonly timer = new Timer(() => this.due())
@@ -37,7 +37,7 @@ export class Snapshots {
   ) {
     this.runtime = runtime
     this.exported = exported
-    this.place = join(exported.directory, SNAPSHOTS)
+    this.path = join(exported.directory, SNAPSHOTS)
     this.options = options
     this.admit = admit
   }
@@ -51,7 +51,7 @@ export class Snapshots {
 
   /** Returns the snapshot names, oldest first. */
   async names(): Promise<string[]> {
-    const names = await readdir(this.place).catch(() => [])
+    const names = await readdir(this.path).catch(() => [])
     return names.filter(name => NAME.test(name)).sort()
   }
 
@@ -81,7 +81,7 @@ export class Snapshots {
     try {
       return await this.make()
     } catch (error) {
-      if (this.mayGoOn())
+      if (this.mayContinue())
         this.warn('nfs.no-snapshot', `no snapshot of ${this.exported.name}: ${(error as Error).message}`)
       return null
     }
@@ -109,7 +109,7 @@ export class Snapshots {
     this.runtime.event('warn', event, text)
   }
 
-  private mayGoOn(): boolean {
+  private mayContinue(): boolean {
     try {
       this.check()
       return true
@@ -119,7 +119,7 @@ export class Snapshots {
   }
 
   private async make(): Promise<string> {
-    const { exported, place: path, check } = this
+    const { exported, path, check } = this
     check()
     await mkdir(path, { recursive: true, mode: 0o755 })
     // A client may have created this name before snapshots were enabled for the export.
@@ -141,7 +141,7 @@ export class Snapshots {
       await rename(draft, join(path, name))
     } catch (error) {
       // Remove the draft at once to free a full disk, unless the node is shutting down.
-      if (this.mayGoOn()) await rm(draft, { recursive: true, force: true })
+      if (this.mayContinue()) await rm(draft, { recursive: true, force: true })
       throw error
     }
     await syncPath(path)
@@ -156,8 +156,8 @@ export class Snapshots {
     const future = names.filter(name => name > newest)
     const past = names.filter(name => name <= newest)
     for (const name of [...future, ...past].slice(0, -this.options.keep)) {
-      const what = `a snapshot of ${this.exported.name} has a time that is still to come, and goes first: ${name}`
-      if (name > newest) this.warn('nfs.wrong-clock', what)
+      const label = `a snapshot of ${this.exported.name} has a time that is still to come, and goes first: ${name}`
+      if (name > newest) this.warn('nfs.wrong-clock', label)
       await this.remove(name)
     }
   }
@@ -167,7 +167,7 @@ export class Snapshots {
    * half-removed snapshot for a complete one.
    */
   private async remove(name: string): Promise<void> {
-    const { place: path } = this
+    const { path } = this
     const away = join(path, `${DRAFT}${randomBytes(6).toString('hex')}`)
     this.check()
     await rename(join(path, name), away)

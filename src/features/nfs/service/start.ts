@@ -92,8 +92,8 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
         'nfs.waits',
         `another node serves ${options.name}, or did until it died: its lease ends after ten seconds`,
       ),
-    onLost: why =>
-      runtime.event('warn', 'nfs.turn-lost', `this node does not serve ${options.name} any more: ${why}`),
+    onLost: reason =>
+      runtime.event('warn', 'nfs.turn-lost', `this node does not serve ${options.name} any more: ${reason}`),
     onHealth: problem =>
       problem === null
         ? runtime.event('info', 'nfs.healthy', `this node can serve ${options.name} again`)

@@ -14,7 +14,7 @@ import {
   OWN_IDENTITY,
 } from '../../../stack/host/file/calls.ts'
 import { NfsFailure } from './failure.ts'
-import { itself, PLACE, READING, statsOf } from './file/host-files.ts'
+import { procPath, PATH_FLAGS, READING, statsOf } from './file/host-files.ts'
 import { Mount } from './file/key.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { fitsInHandle, type HandleParts } from './handle.ts'
@@ -98,7 +98,7 @@ export class Tree {
   /** Opens a name of a directory. `..` of the root is the root. @throws as open(2) */
   async lookUp(directory: OpenFile, name: string, user: Identity = OWN_IDENTITY): Promise<OpenFile> {
     const own = name === '..' && directory.key === this.root.key ? '.' : name
-    return this.adopt(directory, own, await this.lookups.make(fileCalls.open(user, directory.fd, own, PLACE)))
+    return this.adopt(directory, own, await this.lookups.make(fileCalls.open(user, directory.fd, own, PATH_FLAGS)))
   }
 
   /** @param fd - consumed; the open file for `name` in `directory` */
@@ -137,7 +137,7 @@ export class Tree {
     let fd = fileCalls.open(OWN_IDENTITY, this.root.fd, '', O_PATH).now()
     for (let at = 0; at < names.length; at += NAMES_AT_ONCE) {
       const from = fd
-      const open = fileCalls.open(OWN_IDENTITY, from, names.slice(at, at + NAMES_AT_ONCE).join('/'), PLACE)
+      const open = fileCalls.open(OWN_IDENTITY, from, names.slice(at, at + NAMES_AT_ONCE).join('/'), PATH_FLAGS)
       const next = await this.lookups
         .make(open)
         .catch(nullIf('ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES'))
@@ -173,7 +173,7 @@ export class Tree {
 
   /** Asks the kernel for an open file's path. @returns its segments from the export's root */
   private pathOf(fd: number): string[] | 'outside' | 'detached' | 'too long' {
-    const read = (of: number): string => readlinkSync(itself(of), 'latin1').replace(/\/?$/, '/')
+    const read = (of: number): string => readlinkSync(procPath(of), 'latin1').replace(/\/?$/, '/')
     try {
       const [root, path] = [read(this.root.fd), read(fd)]
       if (path.startsWith(root)) return path.slice(root.length).split('/').slice(0, -1)

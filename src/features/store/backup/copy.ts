@@ -240,10 +240,10 @@ async function refuseIfUsed(store: StoreClient): Promise<void> {
 async function jump(store: StoreClient, backup: Backup, out: CopyLog): Promise<bigint> {
   const own = await revisionOf(store)
   const revision = unseenRevision(own, backup.revision)
-  const why = await whyUnsupported(Promise.resolve(store.api.jump!(revision)))
-  if (why === null) return revision
+  const reason = await whyUnsupported(Promise.resolve(store.api.jump!(revision)))
+  if (reason === null) return revision
   out.warn(
-    `revisions may be lower than those that clients know, so restart programs that watch this store: ${why}`,
+    `revisions may be lower than those that clients know, so restart programs that watch this store: ${reason}`,
   )
   return own
 }
@@ -262,17 +262,17 @@ async function beginSuccession(
   const { id } = await identityOf(api)
   const named = succeeds === 'none' ? [] : [...succeeds, ...stores]
   const ids = predecessorsFor(id, named)
-  const why = await whyUnsupported(api.succeed([]))
-  if (why !== null && succeeds !== 'none' && succeeds.some(one => one !== id)) throw cannotSucceed(why)
+  const reason = await whyUnsupported(api.succeed([]))
+  if (reason !== null && succeeds !== 'none' && succeeds.some(one => one !== id)) throw cannotSucceed(reason)
   const refused = 'running programs and nodes that used another store refuse this one'
   const remedy = (ids: string): string => `"putnext kv id NODE --succeeds ${ids}"`
   return async () => {
     if (named.length === 0 && succeeds !== 'none')
       out.warn(
-        `the backup does not name its store, so ${refused}: restart them${why === null ? `, or run ${remedy('ID')} with the id in their error` : ''}`,
+        `the backup does not name its store, so ${refused}: restart them${reason === null ? `, or run ${remedy('ID')} with the id in their error` : ''}`,
       )
     if (ids.length === 0) return
-    if (why !== null) return out.warn(`${refused}, so restart them: ${why}`)
+    if (reason !== null) return out.warn(`${refused}, so restart them: ${reason}`)
     try {
       const refusal = await api.succeed(ids)
       // The loaded users may have replaced this caller's permissions.

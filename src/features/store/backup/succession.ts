@@ -49,8 +49,8 @@ export async function whyUnsupported(call: Promise<string>): Promise<string | nu
 export const predecessorsFor = (own: bigint, ids: readonly bigint[]): bigint[] =>
   [...new Set(ids)].filter(id => id !== own).slice(0, PREDECESSORS)
 
-export const cannotSucceed = (why: string): StackError =>
-  new StackError('ERR_NOT_SUPPORTED', `--succeeds is refused, and nothing was changed: ${why}`, {
+export const cannotSucceed = (reason: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `--succeeds is refused, and nothing was changed: ${reason}`, {
     hint: 'leave it out, and restart the programs and nodes that used the former store',
   })
 
@@ -60,8 +60,8 @@ export async function addPredecessors(api: StoreV1Client, ids: readonly bigint[]
   const all = predecessorsFor(id, [...ids, ...predecessors])
   if (all.every(one => predecessors.includes(one))) return
   const run = async (call: Promise<string>): Promise<void> => {
-    const why = await whyUnsupported(call)
-    if (why !== null) throw cannotSucceed(why)
+    const reason = await whyUnsupported(call)
+    if (reason !== null) throw cannotSucceed(reason)
   }
   // A jump discards the history, so check first that the store can record the list.
   await run(api.succeed(predecessors))

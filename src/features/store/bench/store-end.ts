@@ -166,10 +166,10 @@ const connect = (address: string): Promise<RpcClient> =>
 /** Serves all rounds, like the connection of the null calls that renewals are compared with. */
 let renewer: RpcClient | undefined
 
-async function connected<T>(address: string, act: (rpc: RpcClient) => Promise<T>): Promise<T> {
+async function connected<T>(address: string, action: (rpc: RpcClient) => Promise<T>): Promise<T> {
   const rpc = await connect(address)
   try {
-    return await act(rpc)
+    return await action(rpc)
   } finally {
     rpc.close()
   }

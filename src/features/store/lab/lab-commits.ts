@@ -42,10 +42,10 @@ export class LabCommits extends Player {
   private begin(names: readonly string[], protocol: CommitProtocol): void {
     const commit = { number: this.begun.length + 1, protocol, names }
     this.begun.push(commit)
-    const what = `commit ${commit.number} by ${protocol}`
+    const label = `commit ${commit.number} by ${protocol}`
     const report = (result: string): void => {
-      this.say(`${what}: ${result}`)
-      markProgram(this.lab, names[0]!, `has the result of ${what}: ${result}`)
+      this.say(`${label}: ${result}`)
+      markProgram(this.lab, names[0]!, `has the result of ${label}: ${result}`)
     }
     // Not awaited: the commit never finishes if its node dies.
     const running = this.run(commit)

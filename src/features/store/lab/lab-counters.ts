@@ -73,12 +73,12 @@ class CopiedStores implements CounterStrategy {
   }
 
   /** @returns null if the store does not answer */
-  private async at<T>(address: string, act: (store: StoreClient) => Promise<T>): Promise<T | null> {
+  private async at<T>(address: string, action: (store: StoreClient) => Promise<T>): Promise<T | null> {
     let rpc: RpcClient | null = null
     try {
       const endpoint = { address, port: STORE_PORT, transport: 'tcp' as const }
       rpc = await RpcClient.connect(this.node, { ...endpoint, timeoutMs: CopiedStores.TIMEOUT_MS })
-      return await act(new StoreClient(new StoreV1Client(rpc)))
+      return await action(new StoreClient(new StoreV1Client(rpc)))
     } catch {
       return null
     } finally {

@@ -55,9 +55,9 @@ export class LeaseHolder implements SimProgram {
         this.store ??= await connectStore(node, { address })
         await (this.context.isMaster ? this.lead(node, this.store) : this.turn(node, this.store))
       } catch (error) {
-        const what = error instanceof StoreRefusal ? `${from} is refused` : from
+        const label = error instanceof StoreRefusal ? `${from} is refused` : from
         if (!this.isOver) {
-          log(`${what}: ${(error as Error).message}`)
+          log(`${label}: ${(error as Error).message}`)
           markProgram(
             lab,
             from,

@@ -1,7 +1,7 @@
 /** Bit rot on a disk, in data that is not read until a node restarts. */
 
 import { posix } from 'node:path'
-import { takeWhole } from '../../../distributed/store/journal/anew.ts'
+import { takeIntact } from '../../../distributed/store/journal/anew.ts'
 import { isOfJournal, MARK } from '../../../distributed/store/journal/files.ts'
 import { readHeader } from '../../../distributed/store/journal/header.ts'
 import { markIn } from '../../../distributed/store/journal/mark.ts'
@@ -69,7 +69,7 @@ export function membersOn(platter: StoredFiles): Members | null {
   for (const { name, bytes } of journalOn(platter)) {
     const header = readHeader(bytes)?.header
     if (header !== undefined)
-      takeWhole(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.take)
+      takeIntact(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.take)
   }
   return found.latest
 }

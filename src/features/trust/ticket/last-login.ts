@@ -21,10 +21,10 @@ export function lastLogin(paths: TicketPaths): v.InferOutput<typeof LAST_LOGIN> 
   }
 }
 
-export async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Promise<T> {
+export async function onSockets<T>(action: (sockets: SocketHost) => Promise<T>): Promise<T> {
   const sockets = machineSockets()
   try {
-    return await act(sockets)
+    return await action(sockets)
   } finally {
     await sockets[Symbol.asyncDispose]()
   }
@@ -34,7 +34,7 @@ export async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Pr
 export async function askAuthority(
   paths: TicketPaths,
   signal: AbortSignal,
-  act: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
+  action: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
   waitMs = ASK_MS,
 ): Promise<string | null> {
   const last = lastLogin(paths)
@@ -43,7 +43,7 @@ export async function askAuthority(
   const timer = setTimeout(() => deadline.abort(), waitMs)
   try {
     await onSockets(sockets =>
-      act(sockets, authorityUrl(last.authority), AbortSignal.any([signal, deadline.signal])),
+      action(sockets, authorityUrl(last.authority), AbortSignal.any([signal, deadline.signal])),
     )
     return null
   } catch (error) {

@@ -55,7 +55,7 @@ export class Front<S extends FrontSession> {
     this.begin = begin
     const text = `${options.address} has ${SESSIONS_MAX} connections, which is the most; others are reset`
     this.limit = new ServiceLimit(
-      (name, what) => host.runtime.event('warn', name, what),
+      (name, label) => host.runtime.event('warn', name, label),
       'farm.full',
       text,
       () => this.now,

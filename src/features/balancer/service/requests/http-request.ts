@@ -34,7 +34,7 @@ const HOST = /^(?:\[[0-9a-z:.%_~-]+\]|[\w.~%!$&'()*+;=-]*)(?::[0-9]*)?$/i
 const ABSOLUTE = /^https?:\/\/([^/?]+)(.*)$/i
 const OTHER_VERSION = /^\S+ \S+ HTTP\/[02-9]\.[0-9]\r?\n/
 
-const bad = (why: string): HttpRefusal => ({ status: '400 Bad Request', why })
+const bad = (reason: string): HttpRefusal => ({ status: '400 Bad Request', why: reason })
 
 export class HttpRequest {
   readonly method: string

@@ -269,7 +269,7 @@ export class HttpSession implements UpstreamUser {
     return false
   }
 
-  private leaveUpstream(mayGoOn: boolean, hasAnswered: boolean): void {
+  private leaveUpstream(mayContinue: boolean, hasAnswered: boolean): void {
     const { upstream } = this
     if (upstream === null) return
     this.upstream = null
@@ -278,7 +278,7 @@ export class HttpSession implements UpstreamUser {
       upstream.target.answered++
       this.farm.targets.requests.answered++
     }
-    if (mayGoOn) this.farm.upstreams.giveBack(upstream)
+    if (mayContinue) this.farm.upstreams.release(upstream)
     else upstream.abort()
   }
 
@@ -305,8 +305,8 @@ export class HttpSession implements UpstreamUser {
       this.ask(request)
       return this.move()
     }
-    const why = `the server went away, and may have done this ${request.method}`
-    this.refuse({ status: '502 Bad Gateway', why })
+    const reason = `the server went away, and may have done this ${request.method}`
+    this.refuse({ status: '502 Bad Gateway', why: reason })
   }
 
   /** Called when a backend is dead, or did not answer another client. */
@@ -356,7 +356,7 @@ export class HttpSession implements UpstreamUser {
     else this.close()
   }
 
-  private refuse({ status, why }: HttpRefusal): void {
+  private refuse({ status, why: reason }: HttpRefusal): void {
     // The refusal would become the end of the response that has begun.
     if (this.answer !== null) return this.cut()
     if (/^50[234]/.test(status)) this.farm.targets.requests.failed++
@@ -364,10 +364,10 @@ export class HttpSession implements UpstreamUser {
     const isHead = this.request?.method === 'HEAD'
     const fields = [
       { name: 'content-type', value: 'text/plain; charset=utf-8' },
-      { name: 'content-length', value: String(why.length + 1) },
+      { name: 'content-length', value: String(reason.length + 1) },
       { name: 'connection', value: 'close' },
     ]
-    this.outlet.write(latin1(`${headText(`HTTP/1.1 ${status}`, fields)}${isHead ? '' : `${why}\n`}`))
+    this.outlet.write(latin1(`${headText(`HTTP/1.1 ${status}`, fields)}${isHead ? '' : `${reason}\n`}`))
     this.leave()
   }
 

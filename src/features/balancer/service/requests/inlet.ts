@@ -51,11 +51,11 @@ export class Inlet {
       this.begun = this.begun.replace(EMPTY_LINES, '')
       END.lastIndex = Math.max(0, known - 2)
       if (!END.test(this.begun)) {
-        this.putBack(mp, size, part)
+        this.unread(mp, size, part)
         continue
       }
       const head = this.begun.slice(0, END.lastIndex)
-      this.putBack(mp, size, part - (this.begun.length - head.length))
+      this.unread(mp, size, part - (this.begun.length - head.length))
       this.begun = ''
       return head
     }
@@ -69,7 +69,7 @@ export class Inlet {
     const size = messageBytes(mp)
     const part = Math.min(size, bytesMax, chunk.length)
     readMessage(mp, 0, chunk, 0, part, 'edge')
-    this.putBack(mp, size, part)
+    this.unread(mp, size, part)
     return chunk.toString('latin1', 0, part)
   }
 
@@ -88,7 +88,7 @@ export class Inlet {
       if (taken === size) return mp
       const part = taken === 0 ? null : dupmsg(mp)
       if (taken > 0 && part === null) body.isBroken = true
-      this.putBack(mp, size, taken + body.dropped)
+      this.unread(mp, size, taken + body.dropped)
       if (part === null) continue
       adjmsg(part, taken - size)
       return part
@@ -107,7 +107,7 @@ export class Inlet {
   }
 
   /** @param mp - consumed; its first `taken` bytes have been processed */
-  private putBack(mp: Mblk, size: number, taken: number): void {
+  private unread(mp: Mblk, size: number, taken: number): void {
     if (taken === size) return freemsg(mp)
     adjmsg(mp, taken)
     this.tcp.unread(dropEmptyHead(mp))

@@ -9,7 +9,7 @@ export interface BackendTarget {
   weight: number
   isDead: boolean
   /** Whether this backend recently failed to answer while others did. Retryable requests then go elsewhere. */
-  isDoubted: boolean
+  isSuspect: boolean
   /** Number of pending requests. */
   busy: number
   /** Number of requests answered. */
@@ -35,23 +35,23 @@ export class BackendTargets implements PacketService {
     const before = this.all
     const turn = Math.max(0, ...before.filter(({ weight }) => weight > 0).map(each => each.turn))
     const troubled: BackendTarget[] = []
-    this.all = members.map(({ address, isDead, isDoubted, port, share, weight }) => {
+    this.all = members.map(({ address, isDead, isDoubted: isSuspect, port, share, weight }) => {
       const known = before.find(each => each.address === address && each.port === port)
       const target = known ?? {
         address,
         port,
         weight: 0,
         isDead: false,
-        isDoubted: false,
+        isSuspect: false,
         busy: 0,
         answered: 0,
         unanswered: 0,
         turn,
       }
-      const isWorse = (isDead && !target.isDead) || (isDoubted && !target.isDoubted)
+      const isWorse = (isDead && !target.isDead) || (isSuspect && !target.isSuspect)
       // A backend that comes back does not make up for missed turns.
       if (target.weight === 0) target.turn = Math.max(target.turn, turn)
-      Object.assign(target, { weight: weight * share, isDead, isDoubted })
+      Object.assign(target, { weight: weight * share, isDead, isSuspect })
       if (isWorse) troubled.push(target)
       return target
     })
@@ -71,13 +71,13 @@ export class BackendTargets implements PacketService {
    */
   next(may: (target: BackendTarget) => boolean): BackendTarget | null {
     let best: BackendTarget | null = null
-    let least = Number.POSITIVE_INFINITY
+    let min = Number.POSITIVE_INFINITY
     for (const target of this.all) {
       if (target.weight === 0 || !may(target)) continue
       const load = target.busy / target.weight
-      if (load > least || (load === least && target.turn >= best!.turn)) continue
+      if (load > min || (load === min && target.turn >= best!.turn)) continue
       best = target
-      least = load
+      min = load
     }
     if (best !== null) best.turn += 1 / best.weight
     return best

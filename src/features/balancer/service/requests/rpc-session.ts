@@ -294,12 +294,12 @@ export class RpcFrontSession implements FrontSession {
     for (const call of calls) upstream.forget(call)
     upstream.close()
     if (!wasOpen) this.farm.targets.onSilent(target.address, target.port)
-    for (const call of calls) this.again(call, target, wasOpen)
+    for (const call of calls) this.retry(call, target, wasOpen)
     this.move()
   }
 
   /** Handles a call that a backend will not answer, retrying it if possible. */
-  private again(call: ForwardedCall, target: BackendTarget, mayHaveRun: boolean): void {
+  private retry(call: ForwardedCall, target: BackendTarget, mayHaveRun: boolean): void {
     target.unanswered++
     const isSameServer = call.incarnation !== null && !target.isDead && call.repeats++ < TRIES_MAX
     const mp = call.record === null ? null : dupmsg(call.record)
@@ -334,7 +334,7 @@ export class RpcFrontSession implements FrontSession {
     for (const call of [...upstream.calls.values()]) {
       if (!call.isIdempotent || !this.farm.targets.hasNext(each => each !== target)) continue
       upstream.forget(call)
-      this.again(call, target, true)
+      this.retry(call, target, true)
     }
   }
 

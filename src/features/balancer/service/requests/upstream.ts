@@ -112,7 +112,7 @@ export class Upstreams {
   }
 
   /** Returns a connection to the pool after its request. */
-  giveBack(upstream: Upstream): void {
+  release(upstream: Upstream): void {
     const { target } = upstream
     const waiting = this.idle.get(target) ?? []
     // Extra bytes after the response must not be taken for the response to the next request.

@@ -41,10 +41,10 @@ export interface ChangeEffect {
   readonly services?: readonly string[]
 }
 
-export const namesText = (names: readonly string[], most = 4): string =>
-  names.length <= most + 1
+export const namesText = (names: readonly string[], max = 4): string =>
+  names.length <= max + 1
     ? names.join(', ')
-    : `${names.slice(0, most).join(', ')} and ${names.length - most} more`
+    : `${names.slice(0, max).join(', ')} and ${names.length - max} more`
 
 function refuse(mistakes: ReadonlyMap<string, readonly string[]>, isPartial = false): void {
   if (mistakes.size === 0) return

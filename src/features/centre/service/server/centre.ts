@@ -183,13 +183,13 @@ export class Centre implements RunningService {
 
   private async serve(
     call: RpcContext,
-    act: (term: CentreTerm) => Awaitable<CentreReply>,
+    action: (term: CentreTerm) => Awaitable<CentreReply>,
   ): Promise<CentreReply> {
     const { succession } = this
     try {
       const term = succession.term ?? (await succession.termSoon())
       if (term === null) return { outcome: CentreOutcome.STANDBY, active: succession.active }
-      return await act(term)
+      return await action(term)
     } catch (error) {
       this.totals.refused++
       if (!(error instanceof StackError))

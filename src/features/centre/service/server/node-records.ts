@@ -1,6 +1,6 @@
 /** The records of known nodes in the store, from which the next centre knows what each node runs. */
 
-import { Again } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/again.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Operation } from '../../../../distributed/store/protocol/store-types.ts'
@@ -34,7 +34,7 @@ export class NodeRecords {
   /** Nodes whose records are out of date; null for a node that is to be removed. */
   private readonly unwritten = new Map<string, KnownNode | null>()
   private readonly unwrittenFiles = new Set<string>()
-  private readonly writer: Again
+  private readonly writer: SerialTask
   private writing: Promise<void> = Promise.resolve()
   private isScheduled = false
   /** The reason why the last write failed; null if it succeeded. */
@@ -42,7 +42,7 @@ export class NodeRecords {
 
   constructor(store: StoreClient, runtime: Runtime) {
     this.store = store
-    this.writer = new Again(runtime, async () => {
+    this.writer = new SerialTask(runtime, async () => {
       this.isScheduled = false
       await this.flush().catch(() => this.schedule(RETRY_MS))
     })

@@ -21,7 +21,7 @@ const NODES_PER_TURN = 128
 /** Most turns for which the next nodes wait until the stack has sent the replies before theirs. */
 const WAITED_TURNS_MAX = 64
 /** Time for which a name counts as used twice, in ms. */
-const TWIN_MS = 120_000
+const DUPLICATE_MS = 120_000
 /** Time that nodes get to notice the death of their centre and to find this one, in ms. */
 const ARRIVAL_MS = 2 * (HOLD_MS + GRACE_MS)
 
@@ -32,7 +32,7 @@ interface Follower {
   answer: ((reply: CentreReply) => void) | null
   /** The life before the current one. If it reports again, two nodes have this name. */
   formerIncarnation: number | null
-  twinUntil: Instant | null
+  duplicateUntil: Instant | null
 }
 
 export interface TableCounters {
@@ -80,8 +80,8 @@ export class NodeTable {
     return this.followers.has(name)
   }
 
-  hasTwin(name: string): boolean {
-    return (this.followers.get(name)?.twinUntil ?? 0) > this.runtime.clock.now()
+  hasDuplicate(name: string): boolean {
+    return (this.followers.get(name)?.duplicateUntil ?? 0) > this.runtime.clock.now()
   }
 
   /** @throws StackError `ERR_BUSY` if the table is full */
@@ -133,14 +133,14 @@ export class NodeTable {
       if (follower.answer !== null) this.answer(follower, UNCHANGED)
       else this.set({ ...this.nodes.get(name)!, isPresent: false })
     })
-    const follower: Follower = { timer, answer: null, formerIncarnation: null, twinUntil: null }
+    const follower: Follower = { timer, answer: null, formerIncarnation: null, duplicateUntil: null }
     this.followers.set(name, follower)
     return follower
   }
 
   /** The former life gets an error, so that it pauses if it is still alive. */
   private changeIncarnation(follower: Follower, before: KnownNode, { name, life }: Report): void {
-    if (follower.formerIncarnation === life) follower.twinUntil = this.in(TWIN_MS)
+    if (follower.formerIncarnation === life) follower.duplicateUntil = this.in(DUPLICATE_MS)
     follower.formerIncarnation = before.report.life
     if (follower.answer === null) return
     const hint = 'give each node its own name'

@@ -74,7 +74,7 @@ export function ownCommands(scope: CommandScope): OwnCommands {
         const { name, report, reportedMs, isPresent } = node
         const troubles = troublesOf(node, table.assignments.of(node).assignment, {
           usual,
-          hasTwin: table.hasTwin(name),
+          hasTwin: table.hasDuplicate(name),
           isExpected: table.isExpected(name),
         })
         const { address, version, packages } = report

@@ -1,7 +1,7 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
 
-import { Again, within } from '../../../../distributed/base/again.ts'
-import { isAway } from '../../../../distributed/store/client/away.ts'
+import { SerialTask, within } from '../../../../distributed/base/again.ts'
+import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Lease } from '../../../../distributed/store/lease/lease.ts'
 import { Leases } from '../../../../distributed/store/lease/leases.ts'
@@ -43,7 +43,7 @@ export class Succession {
   failure: Error | null = null
   private readonly options: SuccessionOptions
   private readonly stopped = new AbortController()
-  private readonly reader: Again
+  private readonly reader: SerialTask
   private held: { readonly lease: Lease; readonly term: CentreTerm; isOpen: boolean } | null = null
   /** All calls that wait for this centre share one promise. */
   private waiting: { readonly over: Promise<void>; readonly end: () => void } | null = null
@@ -55,7 +55,7 @@ export class Succession {
 
   constructor(options: SuccessionOptions) {
     this.options = options
-    this.reader = new Again(options.runtime, () => this.readOther())
+    this.reader = new SerialTask(options.runtime, () => this.readOther())
     this.reader.now()
     void this.run()
   }
@@ -77,7 +77,7 @@ export class Succession {
   /** The failure that keeps this centre from serving although no other does, and its store answers. */
   get fault(): Error | null {
     const { failure } = this
-    return failure === null || this.other !== null || isAway(failure) ? null : failure
+    return failure === null || this.other !== null || isUnavailable(failure) ? null : failure
   }
 
   /** The reason why this centre could not serve if it had to; null if it serves, or could. */
@@ -141,7 +141,7 @@ export class Succession {
         if (message !== this.failure?.message)
           runtime.event('warn', 'centre.not-active', hint === undefined ? message : `${message} (${hint})`)
         this.failure = error as Error
-        return isAway(error) || error === STORE_IS_LOADING ? PAUSE_MS : BROKEN_MS
+        return isUnavailable(error) || error === STORE_IS_LOADING ? PAUSE_MS : BROKEN_MS
       },
     })
   }

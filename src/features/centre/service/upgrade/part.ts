@@ -14,7 +14,7 @@ import { fleetBaseline } from './batches.ts'
 import { PUTNEXT, type UpgradeConfig, UpgradeFleet } from './fleet.ts'
 import { UpgradeLedger } from './ledger.ts'
 import { checkProbe } from './probe.ts'
-import { goBack } from './rollout.ts'
+import { rollBack } from './rollout.ts'
 import { UpgradeRunner } from './runner.ts'
 import { packageStatuses, upgradeProblems } from './status.ts'
 import { namesText, type UpgradeOptions, versionText } from './upgrade.ts'
@@ -290,7 +290,7 @@ class Upgrades implements UpgradePart {
       throw new StackError('ERR_NOT_FOUND', 'no upgrade runs', {
         hint: '"putnext upgrade undo" rolls back a finished upgrade',
       })
-    if (running.state === 'running') await this.runner.save(goBack(running, `stopped by ${by}`))
+    if (running.state === 'running') await this.runner.save(rollBack(running, `stopped by ${by}`))
     return { upgrade: this.runner.summary! }
   }
 

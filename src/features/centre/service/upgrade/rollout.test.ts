@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../../stack/base/prng.ts'
 import type { Release } from '../protocol/messages.ts'
 import { judgeRates } from './error-rates.ts'
-import { goBack, Rollout } from './rollout.ts'
+import { rollBack, Rollout } from './rollout.ts'
 import { isOver, namesIn, type PackageUser, sumOf, type Upgrade } from './upgrade.ts'
 
 const release = (digest: string): Release => ({
@@ -132,7 +132,7 @@ describe('upgrade: stages', () => {
     expect(fleet.restarts.slice(-3)).toEqual([['n00'], ['n01'], ['n02']])
     const forward = fleet.restarts.splice(0)
     expect(forward.filter(names => names.includes('n03') && names.includes('n04'))).toEqual([])
-    fleet.upgrade = goBack(fleet.upgrade, 'stopped')
+    fleet.upgrade = rollBack(fleet.upgrade, 'stopped')
     expect(fleet.run().state).toBe('taken-back')
     expect(fleet.restarts).toEqual(forward.reverse())
   })
@@ -339,7 +339,7 @@ describe('upgrade: a centre that was away', () => {
     fleet.hasPower = true
     fleet.run(undefined, ({ passed }) => passed === 1)
     fleet.upgrade = { ...fleet.upgrade, timeoutMs: 5_000 }
-    if (state === 'taken-back') fleet.upgrade = goBack(fleet.upgrade, 'stopped')
+    if (state === 'taken-back') fleet.upgrade = rollBack(fleet.upgrade, 'stopped')
     fleet.core = new Rollout(fleet.nowMs)
     const backMs = fleet.nowMs + 15_000
     expect([fleet.run(() => ({ isPresent: fleet.nowMs > backMs })).state, fleet.cycled]).toEqual([state, []])

@@ -69,7 +69,7 @@ interface RollCall {
 const seconds = (ms: number): string => `${ms / 1_000} s`
 
 /** Turns an upgrade round. No node changes yet: each batch goes back in a step of its own. */
-export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
+export const rollBack = (upgrade: Upgrade, reason: string): Upgrade => ({
   ...upgrade,
   state: upgrade.given === 0 ? 'taken-back' : 'going-back',
   reason,
@@ -110,7 +110,7 @@ export class Rollout {
     const phase = `${state} ${given} ${passed}`
     if (phase !== this.phase) [this.phase, this.phaseMs, this.rollCall] = [phase, nowMs, null]
     if (powering.length > 0) return { waiting: `switching ${namesText(powering)} off and on` }
-    if (state === 'going-back') return this.stepBack(upgrade, nodes, nowMs)
+    if (state === 'going-back') return this.stepRollback(upgrade, nodes, nowMs)
     const step = this.checkGiven(upgrade, nodes, nowMs)
     if (step !== null) return 'next' in step ? step : this.unlessOverdue(upgrade, step.waiting, nowMs)
     return passed < given ? this.watchBatch(upgrade, nodes, nowMs) : this.choose(upgrade, nodes, nowMs)
@@ -132,7 +132,7 @@ export class Rollout {
     const limitMs = 2 * upgrade.timeoutMs + RECONNECT_MS + (DOUBT_FACTOR + 1) * upgrade.watchMs
     if (nowMs - this.phaseMs < limitMs) return { waiting }
     return {
-      next: goBack(upgrade, `the nodes did not become stable in ${seconds(limitMs)}: still ${waiting}`),
+      next: rollBack(upgrade, `the nodes did not become stable in ${seconds(limitMs)}: still ${waiting}`),
     }
   }
 
@@ -147,7 +147,7 @@ export class Rollout {
   /** Checks all nodes that have the package, also those of earlier stages. @returns null if all are healthy */
   private checkGiven(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep | null {
     const { to, timeoutMs, watchMs } = upgrade
-    const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
+    const back = (reason: string): RolloutStep => ({ next: rollBack(upgrade, reason) })
     const all = baselinesOf(upgrade.batches, nodes, upgrade)
     const unready: string[] = []
     const silent: PackageUser[] = []
@@ -194,7 +194,7 @@ export class Rollout {
     const tolerated = Math.max(1, Math.floor(namesIn(upgrade.batches).length * LOST_SHARE))
     const isProven = upgrade.passed >= 2 && upgrade.batches.at(-1)!.stage === 3
     if (isProven && lost.length <= tolerated && !silent.some(isVital)) return { ...upgrade, lost }
-    return goBack(
+    return rollBack(
       { ...upgrade, lost },
       `${namesText(names)} did not come back in ${seconds(upgrade.timeoutMs)}`,
     )
@@ -209,11 +209,11 @@ export class Rollout {
         ? []
         : batch.map(([{ name }]) => ({ name, ...UNPROBED, ...this.probed.get(name) }))
     const doubt = doubtAbout(samples, probes)
-    const leastMs = batch.some(([, { isMember }]) => isMember === true) ? MEMBER_WATCH_MS : 0
-    const neededMs = Math.max(leastMs, upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR))
+    const minMs = batch.some(([, { isMember }]) => isMember === true) ? MEMBER_WATCH_MS : 0
+    const neededMs = Math.max(minMs, upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR))
     const ageOf = (node: PackageUser): number => node.reportedAtMs - this.observed.get(node.name)!.sinceMs
     const isWatched = batch.every(([node]) => ageOf(node) >= neededMs)
-    const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
+    const back = (reason: string): RolloutStep => ({ next: rollBack(upgrade, reason) })
     const wait = (text: string): RolloutStep => this.unlessOverdue(upgrade, text, nowMs)
 
     if (isWatched && judgeRates(samples, true) === 'higher') return back(rateText(samples))
@@ -299,7 +299,7 @@ export class Rollout {
     const { timeoutMs } = upgrade
     const quorum = `quorum of the store without ${namesText(names)}`
     if (nowMs - this.phaseMs < timeoutMs) return { waiting: `waiting for a ${quorum}: ${reason}` }
-    return { next: goBack(upgrade, `there was no ${quorum} in ${seconds(timeoutMs)}: ${reason}`) }
+    return { next: rollBack(upgrade, `there was no ${quorum} in ${seconds(timeoutMs)}: ${reason}`) }
   }
 
   /**
@@ -341,11 +341,11 @@ export class Rollout {
     }
     if (isInTime) return { waiting }
     const reason = `only ${given.size} of ${counted(upgrade.expected, 'node')} could take it; the others are absent, or refuse their configuration`
-    return { next: goBack(upgrade, reason) }
+    return { next: rollBack(upgrade, reason) }
   }
 
   /** Takes the package back batch by batch, the newest first, so that services stay up on the way back too. */
-  private stepBack(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+  private stepRollback(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
     const { batches, given, to, timeoutMs } = upgrade
     const pending = baselinesOf(batches.slice(given, given + 1), nodes, upgrade)
       .map(([node]) => node)

@@ -23,11 +23,11 @@ type AssignedPackages = Pick<Assignment, 'packages' | 'onTrial'>
 /** The mark for a batch that gets the new version, or goes back. @param before - number of batches that had it */
 function batchMark({ name, to, batches, given, reason }: Upgrade, before: number): Mark {
   const changed = batches.slice(Math.min(given, before), Math.max(given, before))
-  const [what, nodes] = [`${name} ${versionText(to)}`, namesText(namesIn(changed))]
+  const [label, nodes] = [`${name} ${versionText(to)}`, namesText(namesIn(changed))]
   const text =
     given > before
-      ? `gives ${what} to ${nodes}, in stage ${changed[0]?.stage}`
-      : `takes ${what} back from ${nodes}: ${reason}`
+      ? `gives ${label} to ${nodes}, in stage ${changed[0]?.stage}`
+      : `takes ${label} back from ${nodes}: ${reason}`
   return { kind: 'service', text, key: name }
 }
 

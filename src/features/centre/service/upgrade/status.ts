@@ -9,7 +9,7 @@ import type { UpgradeRunner } from './runner.ts'
 import { namesText } from './upgrade.ts'
 
 /** Time for which an upgrade that was taken back counts as a problem, in ms. */
-const TAKEN_BACK_MS = 24 * 3_600_000
+const ROLLED_BACK_MS = 24 * 3_600_000
 const DIGEST_DIGITS = 12
 
 export interface UpgradeState {
@@ -63,7 +63,7 @@ export function upgradeProblems({ ledger, fleet, runner }: UpgradeState, wallMs:
   const { summary, stuck } = runner
   if (stuck !== null)
     problems.push(`the upgrade cannot store its next step: ${stuck}; see "putnext cluster status"`)
-  const isRecent = wallMs - (summary?.endedMs ?? wallMs) < TAKEN_BACK_MS
+  const isRecent = wallMs - (summary?.endedMs ?? wallMs) < ROLLED_BACK_MS
   if (summary?.reason != null && isRecent) {
     const verb = summary.state === 'going-back' ? 'is going back' : 'was taken back'
     problems.push(`the upgrade of ${summary.name} ${verb}: ${summary.reason}; see "putnext upgrade status"`)

@@ -119,5 +119,5 @@ export function sumOf(all: Iterable<CallCounts>): CallCounts {
 }
 
 /** Lists the first few names. */
-export const namesText = (names: readonly string[], most = 3): string =>
-  names.slice(0, most).join(', ') + (names.length > most ? ` and ${names.length - most} more` : '')
+export const namesText = (names: readonly string[], max = 3): string =>
+  names.slice(0, max).join(', ') + (names.length > max ? ` and ${names.length - max} more` : '')

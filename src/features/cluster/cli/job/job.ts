@@ -138,8 +138,8 @@ function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
   return ({ path, step, bytes, size }) => {
     signal.throwIfAborted()
     const share = `${inLine(path)}: ${Math.floor((bytes / size) * 100)} %`
-    const isThere = step === 'sent' && bytes === size
-    const text = isThere
+    const exists = step === 'sent' && bytes === size
+    const text = exists
       ? 'another node gets the files, too'
       : `${step === 'read' ? 'reading' : 'sending'} ${share}`
     if (text === reported || performance.now() - began < SENDING_SHOWN_MS) return

@@ -20,11 +20,11 @@ const STDOUT = 1
 const PAUSE_MS = 1
 const clock = new Int32Array(new SharedArrayBuffer(4))
 
-/** Retries `act` while a non-blocking pipe is empty or full. */
-function patiently(act: () => number): number {
+/** Retries `action` while a non-blocking pipe is empty or full. */
+function patiently(action: () => number): number {
   for (;;)
     try {
-      return act()
+      return action()
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
       Atomics.wait(clock, 0, 0, PAUSE_MS)

@@ -15,9 +15,9 @@ import { isProgram } from '../../service/mapreduce/steps/program.ts'
  */
 export async function checkSteps(spec: JobSpec): Promise<void> {
   const { map, combine, reduce, folder } = spec
-  for (const { kind, what } of [map, combine, reduce]) {
-    if (kind === StepKind.MODULE) await load(what, folder)
-    if (kind === StepKind.PROGRAM) checkProgram(what, folder)
+  for (const { kind, what: label } of [map, combine, reduce]) {
+    if (kind === StepKind.MODULE) await load(label, folder)
+    if (kind === StepKind.PROGRAM) checkProgram(label, folder)
   }
   await loadSteps(spec)
 }

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { isAway } from '../../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
@@ -19,7 +19,7 @@ import { checkSteps, ownReduce } from './mapreduce-steps.ts'
 
 const MIB = 1_048_576
 /** Longest store outage tolerated while a job runs, and the interval between retries, in ms. */
-const STORE_AWAY_MS = 120_000
+const STORE_OUTAGE_MS = 120_000
 const POLL_MS = 500
 
 export const mapreduce: CommandRun = async invocation => {
@@ -155,7 +155,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
     return null
   } catch (error) {
     if (signal.aborted && (await remove())) return null
-    if (!isAway(error) || !(error instanceof StackError)) throw error
+    if (!isUnavailable(error) || !(error instanceof StackError)) throw error
     throw new StackError(error.code, error.message, {
       hint: `the job continues without this command, and ${output} appears if it succeeds: ${showing}`,
       mayHaveRun: true,
@@ -193,7 +193,7 @@ export async function awaitStore(
   awayMs: number,
   { out, signal }: Pick<Invocation, 'out' | 'signal'>,
 ): Promise<void> {
-  if (!isAway(error) || signal.aborted || performance.now() - awayMs > STORE_AWAY_MS) throw error
+  if (!isUnavailable(error) || signal.aborted || performance.now() - awayMs > STORE_OUTAGE_MS) throw error
   out.progress('the store does not answer; the job continues when it does')
   await delay(POLL_MS)
 }
@@ -258,9 +258,9 @@ function documentOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobStat
     shuffledBytes,
     largest: { output: largest, bytes: largestBytes },
     hottest,
-    skipped: skipped.map(({ isKey, position, what, reason }) => ({
+    skipped: skipped.map(({ isKey, position, what: label, reason }) => ({
       ...(isKey ? {} : { position }),
-      what,
+      what: label,
       reason,
     })),
     problems,
@@ -276,7 +276,7 @@ function summaryOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState
   if (skew !== '') lines.push(skew)
   if (backups > 0) lines.push(`${backups} second attempts at slow tasks`)
   if (again > 0) lines.push(`${again} maps done again, because their worker was gone`)
-  for (const { what, reason } of skipped) lines.push(`left out ${JSON.stringify(what)}: ${reason}`)
+  for (const { what: label, reason } of skipped) lines.push(`left out ${JSON.stringify(label)}: ${reason}`)
   return lines.join('\n')
 }
 

@@ -5,8 +5,8 @@ import { RETRIES_MAX, TIMEOUT_MS_MAX } from './limits.ts'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
 export function checkOrder({ command, files, environment, nodes, cpus, retries, timeoutMs }: Order): void {
-  const need = (isGood: boolean, what: string): void => {
-    if (!isGood) throw new StackError('ERR_BAD_ARGUMENT', what)
+  const need = (isGood: boolean, label: string): void => {
+    if (!isGood) throw new StackError('ERR_BAD_ARGUMENT', label)
   }
   need((command[0] ?? '') !== '', 'a job needs a command')
   need(!command.some(word => word.includes('\0')), 'a command and its arguments must not contain a NUL byte')

@@ -228,10 +228,10 @@ export class Jobs {
     need(isCommand, 'submit() needs a command', 'submit(["sort", "words.txt"], { files: ["words.txt"] })')
     const { files: paths = [], environment = {}, nodes = 1, cpus = 1, memory = 0, retries = 0 } = options
     const { name = basename(command[0]!), timeoutMs = 0, onStack = false } = options
-    for (const [what, value] of Object.entries({ nodes, cpus, memory, retries, timeoutMs }))
+    for (const [label, value] of Object.entries({ nodes, cpus, memory, retries, timeoutMs }))
       need(
         Number.isSafeInteger(value) && value >= 0,
-        `${what} is a whole number, not ${value}`,
+        `${label} is a whole number, not ${value}`,
         'leave it out',
       )
     const { isFollowed = false, hostNetwork = false } = options
@@ -242,10 +242,10 @@ export class Jobs {
       'a key has half of a character',
       'do not cut text within a surrogate pair',
     )
-    for (const [what, text] of Object.entries({ name, key }))
+    for (const [label, text] of Object.entries({ name, key }))
       need(
         Buffer.byteLength(text) <= NAME_BYTES,
-        `a ${what} has at most ${NAME_BYTES} bytes`,
+        `a ${label} has at most ${NAME_BYTES} bytes`,
         'give a shorter one',
       )
     need(paths.length <= FILES, `a job has at most ${FILES} files`, 'pack them with tar, and send that')
@@ -441,17 +441,17 @@ export class Jobs {
       const chunk = await coming!
       const { bytes } = chunk
       const before = { task, stream, number, offset }
-      const isAnew = chunk.number !== number
-      const missing = chunk.offset - (isAnew ? 0 : offset)
+      const isNewAttempt = chunk.number !== number
+      const missing = chunk.offset - (isNewAttempt ? 0 : offset)
       number = chunk.number
       if (bytes.length > 0) offset = chunk.offset + bytes.length
-      else if (isAnew) offset = 0
+      else if (isNewAttempt) offset = 0
       const isLast = chunk.isEnd || (!follow && bytes.length === 0)
       if (!isLast) ask()
       // Keep polling while `onOutput` is slow: the job's program pauses for this reader only as long as it polls.
       const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
       try {
-        if (isAnew && before.number !== 0n) await this.restBefore(id, before, number, onOutput)
+        if (isNewAttempt && before.number !== 0n) await this.restBefore(id, before, number, onOutput)
         if (bytes.length > 0) await onOutput({ task, number, stream: NAMES[stream], bytes, missing })
       } finally {
         clearInterval(asking)

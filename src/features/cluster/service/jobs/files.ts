@@ -25,7 +25,7 @@ export function checkSize(size: number): void {
 
 export class JobFiles {
   private readonly directory: string
-  private readonly mostBytes: number
+  private readonly maxBytes: number
   /** The last pending write of each file: a write waits for the ones before it. */
   private readonly turns = new Map<string, Promise<unknown>>()
   /**
@@ -34,15 +34,15 @@ export class JobFiles {
   private readonly digests = new Map<string, { readonly digest: Digest; readonly bytes: number }>()
   private bytes = 0
 
-  private constructor(directory: string, mostBytes: number) {
+  private constructor(directory: string, maxBytes: number) {
     this.directory = directory
-    this.mostBytes = mostBytes
+    this.maxBytes = maxBytes
   }
 
-  /** @param mostBytes - maximum total size of all files */
-  static async open(directory: string, mostBytes: number): Promise<JobFiles> {
+  /** @param maxBytes - maximum total size of all files */
+  static async open(directory: string, maxBytes: number): Promise<JobFiles> {
     await mkdir(directory, { recursive: true, mode: 0o700 })
-    const files = new JobFiles(directory, mostBytes)
+    const files = new JobFiles(directory, maxBytes)
     await files.clean(new Set(), Number.NEGATIVE_INFINITY)
     return files
   }
@@ -83,10 +83,10 @@ export class JobFiles {
     const part = path + PART
     const have = known?.bytes ?? (await sizeOf(part)) ?? 0
     // The whole file must fit: a partial file would only waste space.
-    if (this.bytes + size - have > this.mostBytes)
+    if (this.bytes + size - have > this.maxBytes)
       throw new StackError(
         'ERR_DISK_FULL',
-        `the files of jobs have ${this.mostBytes} bytes here, which is the limit`,
+        `the files of jobs have ${this.maxBytes} bytes here, which is the limit`,
         {
           hint: 'files that no job needs are deleted after ten minutes; services.jobs.filesBytes sets the limit',
         },
@@ -169,10 +169,10 @@ export class JobFiles {
   }
 }
 
-async function withFile<T>(path: string, flags: string, act: (file: FileHandle) => Promise<T>): Promise<T> {
+async function withFile<T>(path: string, flags: string, action: (file: FileHandle) => Promise<T>): Promise<T> {
   const file = await open(path, flags, 0o600).catch(refused)
   try {
-    return await act(file).catch(refused)
+    return await action(file).catch(refused)
   } finally {
     await file.close()
   }

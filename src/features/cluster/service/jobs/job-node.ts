@@ -109,8 +109,8 @@ export class JobNode {
   }
 
   /** Asks a job's programs to stop. Does nothing if the job has ended. @throws StackError `ERR_NOT_FOUND` */
-  cancel(id: number, why: string): Promise<void> {
-    return cancelJob(this.context, id, why)
+  cancel(id: number, reason: string): Promise<void> {
+    return cancelJob(this.context, id, reason)
   }
 
   /** Asks this node's tasks to stop, and returns them to the queue once they have ended. */

@@ -55,9 +55,9 @@ export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number):
   const task = job.tasks[index]!
   const isFailure = end.exitCode !== 0
   const failures = task.failures + (isFailure ? 1 : 0)
-  const isAgain = isFailure && end.isFinal !== true && job.cancelled === '' && failures <= job.order.retries
+  const isRetry = isFailure && end.isFinal !== true && job.cancelled === '' && failures <= job.order.retries
   const { exitCode, trouble } = end
-  const state = isAgain ? TaskState.WAITING : TaskState.ENDED
+  const state = isRetry ? TaskState.WAITING : TaskState.ENDED
   return withTask(job, index, { ...task, state, failures, exitCode, trouble }, nowMs)
 }
 
@@ -72,10 +72,10 @@ export const taskAbandoned = (job: Job, index: number, trouble: string, nowMs: n
   withTask(job, index, { ...job.tasks[index]!, state: TaskState.ENDED, exitCode: -1, trouble }, nowMs)
 
 /** Cancels a job: waiting tasks end now, running ones when their node has ended them. */
-export function cancelled(job: Job, why: string, nowMs: number): Job {
-  let now: Job = { ...job, cancelled: job.cancelled || why }
+export function cancelled(job: Job, reason: string, nowMs: number): Job {
+  let now: Job = { ...job, cancelled: job.cancelled || reason }
   for (const [index, task] of job.tasks.entries())
-    if (task.state === TaskState.WAITING) now = taskAbandoned(now, index, why, nowMs)
+    if (task.state === TaskState.WAITING) now = taskAbandoned(now, index, reason, nowMs)
   return now
 }
 

@@ -65,8 +65,8 @@ export class JobLogs {
             },
           )
       }
-      const piece = node === this.node ? await this.stored(question, nothing) : nothing
-      if (piece.bytes.length > 0 || piece.isEnd || left <= 0) return piece
+      const outputChunk = node === this.node ? await this.stored(question, nothing) : nothing
+      if (outputChunk.bytes.length > 0 || outputChunk.isEnd || left <= 0) return outputChunk
       await delay(this.time, POLL_MS)
     }
   }

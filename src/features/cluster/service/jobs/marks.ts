@@ -22,14 +22,14 @@ export function planMarks(cluster: string, { id, job }: JobChange, before: Job):
   return (job?.tasks ?? []).flatMap(({ state, node, number, starts }, task) => {
     const was = before.tasks[task]!
     if (was.state === state && was.number === number) return []
-    const what = `task ${task} of job ${id}`
+    const label = `task ${task} of job ${id}`
     const lost = nameOf(cluster, { id, task, number: was.number }, 'lost')
     const isLost = was.state === TaskState.RUNNING
     const marks = isLost
-      ? [{ ...jobMark(id, `takes ${what} from ${was.node}, which is gone`), name: lost }]
+      ? [{ ...jobMark(id, `takes ${label} from ${was.node}, which is gone`), name: lost }]
       : []
     if (state !== TaskState.RUNNING) return marks
-    const placed = jobMark(id, `places ${what} on ${node}${starts > 1 ? `, for start ${starts}` : ''}`)
+    const placed = jobMark(id, `places ${label} on ${node}${starts > 1 ? `, for start ${starts}` : ''}`)
     const name = nameOf(cluster, { id, task, number }, 'placed')
     return [...marks, { ...placed, name, because: isLost ? [lost] : [] }]
   })

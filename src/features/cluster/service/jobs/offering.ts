@@ -3,7 +3,7 @@
  * all versions understand. It still serves its files and output.
  */
 
-import { Again } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/again.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import { OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
@@ -17,8 +17,8 @@ export class Offering {
   /** The reason why this node takes no tasks; null while it is healthy. */
   trouble: string | null = null
   private readonly context: JobNodeContext
-  private readonly publishing: Again
-  private readonly checking: Again
+  private readonly publishing: SerialTask
+  private readonly checking: SerialTask
   /** The state that the store has confirmed; null if it is unknown. */
   private published: string | null = null
   private isWithdrawn = false
@@ -29,8 +29,8 @@ export class Offering {
 
   constructor(context: JobNodeContext) {
     this.context = context
-    this.publishing = new Again(context.time, () => this.publish())
-    this.checking = new Again(context.time, () => this.check())
+    this.publishing = new SerialTask(context.time, () => this.publish())
+    this.checking = new SerialTask(context.time, () => this.check())
     if (context.runner.check !== undefined) this.checking.now()
   }
 

@@ -29,8 +29,8 @@ export class JobPeers {
     this.own = own
   }
 
-  /** @throws StackError if the peer is unreachable, or belongs to another cluster; any error from `act` */
-  async ask<T>({ address, port }: Offer, act: (peer: JobsV1Client) => Promise<T>): Promise<T> {
+  /** @throws StackError if the peer is unreachable, or belongs to another cluster; any error from `action` */
+  async ask<T>({ address, port }: Offer, action: (peer: JobsV1Client) => Promise<T>): Promise<T> {
     const key = `${address} ${port}`
     let client = this.clients.get(key)
     if (client === undefined) {
@@ -44,7 +44,7 @@ export class JobPeers {
       client = checkedClient(this.host, endpoint, peer => this.check(peer))
       this.clients.set(key, client)
     }
-    return act(new JobsV1Client(client))
+    return action(new JobsV1Client(client))
   }
 
   private async check(peer: RpcCaller): Promise<void> {

@@ -11,7 +11,7 @@ import { isHealthy } from './offer-health.ts'
 import { afterLoss, isAvoided, type JobHistory, lacksFiles } from './restarts.ts'
 
 /** A live member. */
-export interface Here {
+export interface LiveMember {
   readonly name: string
   readonly incarnation: bigint
 }
@@ -22,7 +22,7 @@ export interface Situation {
   readonly pasts: ReadonlyMap<number, readonly TaskPast[]>
   /** Offers by member name. */
   readonly offers: ReadonlyMap<string, Offer>
-  readonly members: readonly Here[]
+  readonly members: readonly LiveMember[]
   /** Store revision of this state: larger than all start numbers. */
   readonly revision: bigint
 }
@@ -34,10 +34,10 @@ export interface JobChange {
   /** The new pasts of its tasks, if they change. */
   readonly pasts?: readonly TaskPast[]
   /** Members that must be gone for this change to apply. */
-  readonly gone: readonly Here[]
+  readonly gone: readonly LiveMember[]
 }
 
-interface Room extends Here {
+interface MemberCapacity extends LiveMember {
   readonly offer: Offer
   cpus: number
   memory: number
@@ -46,11 +46,11 @@ interface Room extends Here {
 export function plan({ jobs, pasts, offers, members, revision }: Situation, nowMs: number): JobChange[] {
   const changes = new Map<number, JobChange>()
   const present = new Set(members.map(({ incarnation }) => incarnation))
-  const rooms = new Map<bigint, Room>()
+  const capacities = new Map<bigint, MemberCapacity>()
   for (const { name, incarnation } of members) {
     const offer = offers.get(name)
     if (offer?.incarnation !== incarnation) continue
-    rooms.set(incarnation, { name, incarnation, offer, cpus: offer.cpus, memory: offer.memory })
+    capacities.set(incarnation, { name, incarnation, offer, cpus: offer.cpus, memory: offer.memory })
   }
   const open: [id: number, history: JobHistory][] = []
   for (const [id, known] of [...jobs].sort(([a], [b]) => a - b)) {
@@ -61,16 +61,16 @@ export function plan({ jobs, pasts, offers, members, revision }: Situation, nowM
     if (hasJobEnded(job)) continue
     open.push([id, history])
     for (const { state, incarnation } of job.tasks)
-      if (state === TaskState.RUNNING) take(rooms.get(incarnation), job.order)
+      if (state === TaskState.RUNNING) take(capacities.get(incarnation), job.order)
   }
   for (const [id, history] of open) {
     const { job } = history
     if (job.cancelled !== '' || !job.tasks.some(({ state }) => state === TaskState.WAITING)) continue
     if (lacksFiles(history.pasts)) continue
-    const placed = schedule(history, [...rooms.values()], revision, nowMs)
+    const placed = schedule(history, [...capacities.values()], revision, nowMs)
     if (placed !== null) changes.set(id, { gone: [], ...changes.get(id), id, job: placed })
     // Stop here, so that later jobs cannot starve a large one. But skip a job that this cluster can never run.
-    else if (lacking(job.order, job.submitter, rooms.values()) === null) break
+    else if (lacking(job.order, job.submitter, capacities.values()) === null) break
   }
   const ended = [...jobs].filter(([, job]) => hasJobEnded(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)
   for (const [id] of ended.slice(0, Math.max(0, ended.length - ENDED_JOBS_MAX)))
@@ -82,8 +82,8 @@ function withoutLost(
   known: JobHistory,
   present: ReadonlySet<bigint>,
   nowMs: number,
-): { history: JobHistory; gone: Here[] } {
-  const gone: Here[] = []
+): { history: JobHistory; gone: LiveMember[] } {
+  const gone: LiveMember[] = []
   let history = known
   for (const [index, { state, node, incarnation }] of known.job.tasks.entries()) {
     if (state !== TaskState.RUNNING || present.has(incarnation)) continue
@@ -93,10 +93,10 @@ function withoutLost(
   return { history, gone }
 }
 
-function take(room: Room | undefined, { cpus, memory }: Order): void {
-  if (room === undefined) return
-  room.cpus -= cpus
-  room.memory -= memory
+function take(capacity: MemberCapacity | undefined, { cpus, memory }: Order): void {
+  if (capacity === undefined) return
+  capacity.cpus -= cpus
+  capacity.memory -= memory
 }
 
 const fits = ({ cpus, memory }: { readonly cpus: number; readonly memory: number }, order: Order): boolean =>
@@ -105,7 +105,7 @@ const fits = ({ cpus, memory }: { readonly cpus: number; readonly memory: number
 /** Assigns all of a job's waiting tasks, each to a different node; null if not all of them fit. */
 function schedule(
   { job, pasts }: JobHistory,
-  rooms: readonly Room[],
+  capacities: readonly MemberCapacity[],
   number: bigint,
   nowMs: number,
 ): Job | null {
@@ -114,22 +114,22 @@ function schedule(
     tasks.filter(({ state }) => state === TaskState.RUNNING).map(({ incarnation }) => incarnation),
   )
   const waiting = [...tasks.keys()].filter(index => tasks[index]!.state === TaskState.WAITING)
-  const able = rooms.filter(
+  const eligible = capacities.filter(
     ({ incarnation, offer }) =>
       !busy.has(incarnation) && fits(offer, order) && mayRun(offer.submitters, submitter),
   )
   // A node that fails a task is always free, so wait for the others, unless they are too few.
-  const trusted = able.filter(({ name }) => !isAvoided(pasts, name))
-  const free = (trusted.length >= waiting.length ? trusted : able).filter(room => fits(room, order))
+  const trusted = eligible.filter(({ name }) => !isAvoided(pasts, name))
+  const free = (trusted.length >= waiting.length ? trusted : eligible).filter(capacity => fits(capacity, order))
   if (free.length < waiting.length) return null
   free.sort((a, b) => b.cpus - a.cpus || (a.name < b.name ? -1 : 1))
   let placed = job
   for (const index of waiting) {
     // Prefer a node other than the one where the task last failed.
     const other = free.findIndex(({ name }) => name !== tasks[index]!.node)
-    const [room] = free.splice(Math.max(0, other), 1)
-    take(room, order)
-    placed = taskPlaced(placed, index, room!, number, nowMs)
+    const [capacity] = free.splice(Math.max(0, other), 1)
+    take(capacity, order)
+    placed = taskPlaced(placed, index, capacity!, number, nowMs)
   }
   return placed
 }
@@ -140,9 +140,9 @@ const MIB = 1_048_576
 export function lacking(
   order: Order,
   submitter: string,
-  rooms: Iterable<{ readonly offer: Offer }>,
+  capacities: Iterable<{ readonly offer: Offer }>,
 ): string | null {
-  const all = [...rooms].filter(({ offer }) => isHealthy(offer))
+  const all = [...capacities].filter(({ offer }) => isHealthy(offer))
   const allowed = all.filter(({ offer }) => mayRun(offer.submitters, submitter))
   const large = allowed.filter(({ offer }) => fits(offer, order))
   if (large.length >= order.nodes) return null

@@ -195,7 +195,7 @@ const nodeTrouble = (trouble: string): TaskEnd => ({
   trouble: shortened(trouble),
   setback: 'node',
 })
-const cannotStart = (why: string): string => `processes cannot be started: ${why}`
+const cannotStart = (reason: string): string => `processes cannot be started: ${reason}`
 
 /** Converts an error of a task's preparation. */
 function notStarted(error: Error): TaskEnd {

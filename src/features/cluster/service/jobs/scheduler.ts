@@ -1,6 +1,6 @@
 /** Writes the decisions of `plan` to the store. The first member that accepts jobs does this, master or not. */
 
-import { Again } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/again.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../../../distributed/cluster/steps.ts'
 import {
@@ -18,13 +18,13 @@ const CHANGES_MAX = 64
 
 export class JobScheduler {
   private readonly context: JobNodeContext
-  private readonly deciding: Again
+  private readonly deciding: SerialTask
   /** Store revision of the last decision. */
   private decidedAt = 0n
 
   constructor(context: JobNodeContext) {
     this.context = context
-    this.deciding = new Again(context.time, () => this.decide())
+    this.deciding = new SerialTask(context.time, () => this.decide())
   }
 
   reconcile(incarnation: bigint): void {

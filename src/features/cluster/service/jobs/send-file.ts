@@ -93,8 +93,8 @@ async function sendChunks(
         inFlight.push({ end: offset, stored })
         continue
       }
-      const { end, stored: kept } = inFlight.shift()!
-      const next = Number(accepted(await kept).next)
+      const { end, stored: storing } = inFlight.shift()!
+      const next = Number(accepted(await storing).next)
       onProgress(next)
       // Another client is sending the same file, or the node has started over.
       if (next !== end || next === size) return next

@@ -129,9 +129,9 @@ export class JobServer {
   private async listen(): Promise<void> {
     const { view } = this
     const logs = new JobLogs(this.host.runtime, this.options.member.name, view, this.outputs, this.peers)
-    const answer = async <T>(context: RpcContext, act: (submitter: string) => Promise<T>) => {
+    const answer = async <T>(context: RpcContext, action: (submitter: string) => Promise<T>) => {
       try {
-        return { isDone: true as const, ...(await act(await this.admit(context))) }
+        return { isDone: true as const, ...(await action(await this.admit(context))) }
       } catch (error) {
         return refusalFor(error)
       }

@@ -67,9 +67,9 @@ async function sameJob(
   })
 }
 
-export async function cancelJob(context: JobNodeContext, id: number, why: string): Promise<void> {
+export async function cancelJob(context: JobNodeContext, id: number, reason: string): Promise<void> {
   const step = ({ job, pasts }: JobHistory): JobHistory | null =>
-    hasJobEnded(job) ? null : { job: cancelled(job, why, context.nowMs()), pasts }
+    hasJobEnded(job) ? null : { job: cancelled(job, reason, context.nowMs()), pasts }
   if (!(await changeJob(context, context.store, id, step))) throw noJob(id)
 }
 

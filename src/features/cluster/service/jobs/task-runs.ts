@@ -1,6 +1,6 @@
 /** Runs the tasks that are assigned to this node, and reports how they ended. */
 
-import { Again } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/again.ts'
 import type { Piece } from '../../../../distributed/cluster/piece.ts'
 import { delay, untilAnswered } from '../../../../stack/base/delay.ts'
 import { hasJobEnded, holds, shortened, type TaskEnd } from './job.ts'
@@ -29,13 +29,13 @@ export class TaskRuns {
   private readonly context: JobNodeContext
   private readonly offering: Offering
   private readonly runs = new Map<string, Run>()
-  private readonly seeking: Again
+  private readonly seeking: SerialTask
   private isDraining = false
 
   constructor(context: JobNodeContext, offering: Offering) {
     this.context = context
     this.offering = offering
-    this.seeking = new Again(context.time, () => this.seekFiles())
+    this.seeking = new SerialTask(context.time, () => this.seekFiles())
     this.seeking.in(SEEK_MS)
   }
 

@@ -66,9 +66,9 @@ export class Shuffle {
     }
     let next = ask(0)
     for (let offset = 0; ;) {
-      const { isThere, runs, bytes } = await next
+      const { isThere: exists, runs, bytes } = await next
       const total = runs.reduce((sum, size) => sum + size, 0)
-      if (!isThere || (bytes.length === 0 && offset < total))
+      if (!exists || (bytes.length === 0 && offset < total))
         throw new StackError('ERR_NOT_FOUND', 'the output of a map task is lost')
       offset += bytes.length
       // Fetch the next piece while this one is written.

@@ -1,11 +1,11 @@
 /** Runs tasks for job masters, and serves the output of its map tasks. */
 
-import { Again } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/again.ts'
 import type { Member } from '../../../../distributed/cluster/member.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
-import { isAway } from '../../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -119,8 +119,8 @@ export class MapReduceWorker implements MapreduceV1Service {
   private readonly xdr = new XdrBytes()
   private readonly jobs = new Map<string, Promise<Job | null>>()
   private readonly shuffle: Shuffle
-  private readonly sweeps: Again
-  private readonly checks: Again
+  private readonly sweeps: SerialTask
+  private readonly checks: SerialTask
   private lastTrouble: { readonly text: string; readonly atMs: number } | null = null
   /** Why the scratch space failed its latest check; null if it passed. */
   private scratchTrouble: string | null = null
@@ -129,9 +129,9 @@ export class MapReduceWorker implements MapreduceV1Service {
   constructor(given: TaskWorkerContext) {
     this.given = given
     this.shuffle = new Shuffle(given)
-    this.sweeps = new Again(given.host.runtime, () => this.sweep())
+    this.sweeps = new SerialTask(given.host.runtime, () => this.sweep())
     this.sweeps.in(ORPHAN_MS)
-    this.checks = new Again(given.host.runtime, () => this.checkScratch())
+    this.checks = new SerialTask(given.host.runtime, () => this.checkScratch())
     this.checks.in(CHECK_MS)
   }
 
@@ -154,7 +154,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   async run(order: Order, context: RpcContext): Promise<Report> {
     context.stepAside()
     const job = await this.job(order.job, order.secret).catch(error => {
-      if (!isAway(error)) throw error
+      if (!isUnavailable(error)) throw error
       // The master asks again, or asks another worker.
       return null
     })
@@ -244,7 +244,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     const inputs = `${fileOf(job, order.attempt)}from-`
     try {
       const runs = await this.gather(order, inputs, attempt)
-      const skip = order.skipped.filter(bad => bad.isKey && bad.task === task).map(({ what }) => what)
+      const skip = order.skipped.filter(bad => bad.isKey && bad.task === task).map(({ what: label }) => label)
       const into = `${draftOf(spec, job)}/${draftPart(task, order.attempt)}`
       const { size } = await workplace.reduce({
         job,
@@ -349,8 +349,8 @@ export class MapReduceWorker implements MapreduceV1Service {
     if (job === undefined) {
       job = this.load(name)
       this.jobs.set(name, job)
-      const isThere = await job.catch(() => null)
-      if (isThere === null && this.jobs.get(name) === job) this.jobs.delete(name)
+      const exists = await job.catch(() => null)
+      if (exists === null && this.jobs.get(name) === job) this.jobs.delete(name)
     }
     const found = await job
     return found !== null && isSame(found.spec.secret, secret) ? found : null

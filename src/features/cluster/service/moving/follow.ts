@@ -103,7 +103,7 @@ class ServiceRoute {
   /** Reports the connection as reset, since neither a dead node nor one that has lost the link closes it. */
   private gone(): void {
     this.stop()
-    const why = `this instance of ${this.service} is gone`
-    this.channel?.onClosed?.(new StackError('ERR_CONN_RESET', why))
+    const reason = `this instance of ${this.service} is gone`
+    this.channel?.onClosed?.(new StackError('ERR_CONN_RESET', reason))
   }
 }

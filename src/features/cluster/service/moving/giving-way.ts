@@ -14,7 +14,7 @@ const HEALTHY_MS = 60_000
 /** Whether the node has a problem, or the instance reports one. */
 export type ProblemSource = 'node' | 'instance'
 
-export class GivingWay {
+export class FailoverLimit {
   private lastAt: Instant | null = null
   /** Moves in a row for which the instance was the reason. */
   private moves = 0

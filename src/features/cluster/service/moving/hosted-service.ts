@@ -4,7 +4,7 @@
  * the complete state.
  */
 
-import { Again, within } from '../../../../distributed/base/again.ts'
+import { SerialTask, within } from '../../../../distributed/base/again.ts'
 import { Mirror } from '../../../../distributed/cluster/mirror.ts'
 import {
   doIf,
@@ -30,7 +30,7 @@ import { after, type Instant, milliseconds } from '../../../../stack/base/time.t
 import { checkLabel, checkServiceName } from '../../../naming/service/instance.ts'
 import { TTL_MS } from '../../../naming/service/limits.ts'
 import { dutyOf, ServiceBoard } from './board.ts'
-import { GivingWay } from './giving-way.ts'
+import { FailoverLimit } from './giving-way.ts'
 import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
 import type { State } from './moving-types.ts'
 import type { ServiceModule } from './service.ts'
@@ -90,14 +90,14 @@ export class HostedService {
   private readonly xdr = new XdrBytes()
   private readonly board: ServiceBoard
   private readonly mirror: Mirror
-  private readonly again: Again
+  private readonly task: SerialTask
   private readonly watch: HealthWatch
   /** The trouble in this node's candidacy; empty if there is none. */
   private trouble = ''
   /** Whether the store has confirmed the last candidacy. */
   private isReported = false
   private readonly nodeHealth: () => string | null
-  private readonly givingWay = new GivingWay()
+  private readonly failoverLimit = new FailoverLimit()
   /** The lease under which this node is a candidate. */
   private seat: RenewedLease | null = null
   private instance: ServiceInstance | null = null
@@ -136,7 +136,7 @@ export class HostedService {
     this.nodeHealth = nodeHealth ?? (() => null)
     this.board = new ServiceBoard(serviceKeys(placement.name), this.xdr)
     this.mirror = new Mirror(store, this.time, this.board)
-    this.again = new Again(this.time, () => {
+    this.task = new SerialTask(this.time, () => {
       this.acting = this.act()
       return this.acting
     })
@@ -148,13 +148,13 @@ export class HostedService {
           ? this.context.onEvent('info', 'service.healthy', `${placement.name} has no problem here any more`)
           : this.context.onEvent('warn', 'service.unhealthy', `${placement.name}: ${problem}`),
       onCheck: () => {
-        this.givingWay.checked(this.instance !== null && this.watch.problem === null, this.time.clock.now())
-        if (this.unfitness !== '' || this.trouble !== '') this.again.now()
+        this.failoverLimit.checked(this.instance !== null && this.watch.problem === null, this.time.clock.now())
+        if (this.unfitness !== '' || this.trouble !== '') this.task.now()
       },
     })
-    this.mirror.listen(() => this.again.now())
+    this.mirror.listen(() => this.task.now())
     void this.mirror.run()
-    this.again.now()
+    this.task.now()
   }
 
   /** Whether this node runs the service. */
@@ -185,7 +185,7 @@ export class HostedService {
       // A refusal means that another node changed the state; the mirror will show the change.
       if (!this.isOver)
         this.context.onEvent('warn', 'service.waits', `${this.context.name}: ${errorText(error)}`)
-      this.again.in(RETRY_MS)
+      this.task.in(RETRY_MS)
     }
   }
 
@@ -195,7 +195,7 @@ export class HostedService {
     // Wait if the local mirror does not show this node's last action yet.
     if (this.isOver || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
     if (instance !== null && board.runningLease !== this.seat!.grant.lease) return this.seat!.lose()
-    if (this.retryAt !== null) await this.comeBack(this.retryAt)
+    if (this.retryAt !== null) await this.retryLater(this.retryAt)
     await this.repairKeys()
     if (this.retryAt === null) await this.followHealth()
     const duty = dutyOf(board, context.node, instance !== null, this.retryAt === null && this.trouble !== '')
@@ -215,7 +215,7 @@ export class HostedService {
     if (this.instance === null || next === null || next === context.node) return
     // Check again: a link that all nodes had lost may be back, and another node may have noticed it first.
     const source = this.nodeHealth() !== null ? 'node' : this.instance.health() !== null ? 'instance' : null
-    if (source === null || !this.givingWay.admit(source, this.time.clock.now())) return
+    if (source === null || !this.failoverLimit.admit(source, this.time.clock.now())) return
     await doIf(
       this.store,
       [unchanged(keys.home, homeRevision)],
@@ -276,11 +276,11 @@ export class HostedService {
       // After the removal of its key, the next instance waits for this lease.
       void instance.end().then(() => (seat.isRefused ? seat.leave() : undefined))
     }
-    this.again.now()
+    this.task.now()
   }
 
   /** Retries after a while, or as soon as the service is moved here: the cause of the failure may have been fixed. */
-  private async comeBack(at: Instant): Promise<void> {
+  private async retryLater(at: Instant): Promise<void> {
     const { home, homeRevision } = this.board
     const leftMs = (at - this.time.clock.now()) / 1_000
     if (home?.node === this.context.node && homeRevision > this.failedRevision) {
@@ -291,24 +291,24 @@ export class HostedService {
         // The current instance keeps running meanwhile.
         return this.refuse(errorText(error))
       }
-    } else if (leftMs > 0) return this.again.in(leftMs)
+    } else if (leftMs > 0) return this.task.in(leftMs)
     this.retryAt = null
     await this.reportHealth()
   }
 
-  private async refuse(why: string): Promise<void> {
+  private async refuse(reason: string): Promise<void> {
     const { board, xdr } = this
     const { keys, homeRevision, running } = board
     this.pauseTrying()
-    await this.reportTrouble(why)
+    await this.reportTrouble(reason)
     if (running === null) return
-    const there = storedPlacement(xdr, running.node, why)
+    const there = storedPlacement(xdr, running.node, reason)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, there)])
   }
 
   private pauseTrying(): void {
     this.retryAt = after(this.time.clock.now(), milliseconds(FAILED_MS))
-    this.again.in(FAILED_MS)
+    this.task.in(FAILED_MS)
   }
 
   private async begin(): Promise<void> {
@@ -376,21 +376,21 @@ export class HostedService {
    */
   private async failed(
     store: StoreClient,
-    why: string,
+    reason: string,
     begunAt: bigint,
     fallbackNode: string | null,
   ): Promise<void> {
     const { board, context, xdr } = this
     const { home, running } = board.keys
-    context.onEvent('error', 'service.failed', `${context.name} does not start: ${why}`)
+    context.onEvent('error', 'service.failed', `${context.name} does not start: ${reason}`)
     this.failedRevision = begunAt
     this.pauseTrying()
-    await this.reportTrouble(why)
-    const goBack =
+    await this.reportTrouble(reason)
+    const rollBack =
       fallbackNode === null
         ? []
-        : [ifUnchanged(home, begunAt, put(home, storedPlacement(xdr, fallbackNode, why)))]
-    await doIf(store, [], [...goBack, remove(running)])
+        : [ifUnchanged(home, begunAt, put(home, storedPlacement(xdr, fallbackNode, reason)))]
+    await doIf(store, [], [...rollBack, remove(running)])
     this.releasedNumber = begunAt
   }
 
@@ -462,12 +462,12 @@ export class HostedService {
   }
 
   /** Cancels a move and keeps the service on this node. */
-  private async keep(why: string): Promise<void> {
+  private async keep(reason: string): Promise<void> {
     const { board, context, xdr } = this
     const { keys, homeRevision } = board
-    const here = storedPlacement(xdr, context.node, why)
+    const here = storedPlacement(xdr, context.node, reason)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, here)])
-    context.onEvent('warn', 'service.stays', `${context.name} stays here: ${why}`)
+    context.onEvent('warn', 'service.stays', `${context.name} stays here: ${reason}`)
   }
 
   /** Stops the service here. Its state stays in the store for another node, or for this node's next start. */
@@ -506,6 +506,6 @@ export class HostedService {
     this.isOver = true
     this.watch.end()
     this.mirror.end()
-    this.again.end()
+    this.task.end()
   }
 }

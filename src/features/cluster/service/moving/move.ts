@@ -85,20 +85,20 @@ async function outcomeOf(
 ): Promise<string | null> {
   const { keys } = board
   // Ignore an error that the node reported before this request: its module may have been fixed.
-  let why = ''
+  let reason = ''
   for await (const reported of store.watch(keys.prefix, board.revision + 1n)) {
     board.apply(reported)
     if (reported.revision < askedAt) continue
     if (isAt(node, board)) return null
     const { candidates, home, next, running } = board
     if (reported.changes.some(({ now }) => now.key === keys.at + node))
-      why = (candidates.get(node) ?? `${node} is gone`) || why
+      reason = (candidates.get(node) ?? `${node} is gone`) || reason
     if (home !== null && home.node !== node) {
-      why = home.trouble || why
+      reason = home.trouble || reason
       if (running?.trouble === '')
-        return `runs on ${running.node}: ${why || 'another client is moving it, too'}`
+        return `runs on ${running.node}: ${reason || 'another client is moving it, too'}`
     }
-    if (running === null && next === null && why !== '') return `does not run: ${why}`
+    if (running === null && next === null && reason !== '') return `does not run: ${reason}`
   }
   throw new StackError('ERR_STREAM_CLOSED', 'the watch of the store has ended')
 }

@@ -77,7 +77,7 @@ export function readState(xdr: XdrBytes, value: Uint8Array): State {
 /** Encodes the sessions that fit. A client whose session does not fit learns that its calls in flight may have run. */
 export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): Uint8Array {
   let left = SESSIONS_BYTES
-  const fitting = saved.slice(0, SESSIONS).flatMap(({ calls, ...session }) => {
+  const matching = saved.slice(0, SESSIONS).flatMap(({ calls, ...session }) => {
     const retained = calls.map(({ reply, ...call }) => {
       const isKept = reply !== null && reply.length <= REPLY_BYTES
       return { ...call, reply: isKept ? reply : new Uint8Array(0) }
@@ -87,7 +87,7 @@ export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): U
     left -= bytes
     return [{ ...session, calls: retained }]
   })
-  return xdr.encode(storedSessionsXdr, { format: 1, sessions: fitting })
+  return xdr.encode(storedSessionsXdr, { format: 1, sessions: matching })
 }
 
 /** @returns an empty list if this version cannot read the sessions */

@@ -59,8 +59,8 @@ export class ObjectPeer {
   async get(reference: Uint8Array, key: Key): Promise<RemoteObject> {
     this.wanted.add(key)
     try {
-      const [isThere] = await this.hold([key])
-      if (isThere !== true) throw goneError(LOST)
+      const [exists] = await this.hold([key])
+      if (exists !== true) throw goneError(LOST)
       const object = new RemoteObject(reference, key, this.client, one => this.release(one))
       this.held.add(object)
       this.renewSoon()
@@ -84,11 +84,11 @@ export class ObjectPeer {
 
   /** @returns for each key, whether its object exists */
   private async hold(keys: readonly Key[]): Promise<readonly boolean[]> {
-    const { areThere, ttlMs } = await this.api.hold({ holder: this.holder, keys })
+    const { areThere: arePresent, ttlMs } = await this.api.hold({ holder: this.holder, keys })
     if (this.client.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'these objects were closed')
     this.everyMs = ttlMs / RENEWALS
     this.arm(this.silence, SILENT_TIMES * ttlMs)
-    return areThere
+    return arePresent
   }
 
   private arm(timer: Timer, ms: number): void {
@@ -109,8 +109,8 @@ export class ObjectPeer {
     try {
       for (let from = 0; from < objects.length; from += OBJECTS_HELD) {
         const some = objects.slice(from, from + OBJECTS_HELD)
-        const areThere = await this.hold(some.map(({ key }) => key))
-        for (const [i, object] of some.entries()) if (areThere[i] !== true) this.lose(object, LOST)
+        const arePresent = await this.hold(some.map(({ key }) => key))
+        for (const [i, object] of some.entries()) if (arePresent[i] !== true) this.lose(object, LOST)
       }
     } catch {
       // The renewal is retried; calls report by themselves that the peer does not answer.
@@ -123,9 +123,9 @@ export class ObjectPeer {
     for (const object of this.held) this.lose(object, `its node has not answered for ${seconds} s`)
   }
 
-  private lose(object: RemoteObject, why: string): void {
+  private lose(object: RemoteObject, reason: string): void {
     if (!this.held.delete(object)) return
-    object.end(why)
+    object.end(reason)
     this.restIfIdle()
   }
 

@@ -7,8 +7,8 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { invocationOf } from './invoke.ts'
 import type { Key } from './objects-types.ts'
 
-export const goneError = (why: string): StackError =>
-  new StackError('ERR_NOT_FOUND', `the object is gone: ${why}`, {
+export const goneError = (reason: string): StackError =>
+  new StackError('ERR_NOT_FOUND', `the object is gone: ${reason}`, {
     hint: 'ask the source of the reference for another one',
   })
 
@@ -19,7 +19,7 @@ export class RemoteObject implements RpcCaller {
   /** @internal */
   readonly key: Key
   private readonly client: RpcClient
-  private readonly letGo: (object: RemoteObject) => Promise<void>
+  private readonly unlock: (object: RemoteObject) => Promise<void>
   private readonly over = new AbortController()
   private readonly invocations = new Map<object, RpcProcedure<unknown, unknown>>()
 
@@ -28,12 +28,12 @@ export class RemoteObject implements RpcCaller {
     reference: Uint8Array,
     key: Key,
     client: RpcClient,
-    letGo: (object: RemoteObject) => Promise<void>,
+    release: (object: RemoteObject) => Promise<void>,
   ) {
     this.reference = reference
     this.key = key
     this.client = client
-    this.letGo = letGo
+    this.unlock = release
   }
 
   /**
@@ -65,8 +65,8 @@ export class RemoteObject implements RpcCaller {
   }
 
   /** Aborts the proxy, so that further calls fail. @internal */
-  end(why: string): void {
-    this.over.abort(goneError(why))
+  end(reason: string): void {
+    this.over.abort(goneError(reason))
   }
 
   /**
@@ -76,7 +76,7 @@ export class RemoteObject implements RpcCaller {
   async release(): Promise<void> {
     if (this.signal.aborted) return
     this.end('it was released here')
-    await this.letGo(this)
+    await this.unlock(this)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -49,7 +49,7 @@ async function electInSimulation({ host, args, out }: Invocation, file: string):
     const own = steps.filter(step => step.election === number)
     return {
       election: number,
-      winner: own.find(({ what }) => what === 'has-quorum')?.who ?? null,
+      winner: own.find(({ what: label }) => label === 'has-quorum')?.who ?? null,
       steps: own,
     }
   })

@@ -52,8 +52,8 @@ const bestFirst = (instances: readonly Instance[]): readonly Instance[] =>
 
 /** The instances whose addresses go into answers that carry no priorities and weights. */
 function firstChoice(instances: readonly Instance[]): readonly Instance[] {
-  const able = available(instances)
-  const best = able.filter(({ priority }) => priority === able[0]?.priority)
+  const eligible = available(instances)
+  const best = eligible.filter(({ priority }) => priority === eligible[0]?.priority)
   const weighty = best.filter(({ weight }) => weight > 0)
   return weighty.length > 0 ? weighty : best
 }
@@ -225,17 +225,17 @@ export class Zone {
     if (found === undefined || labels.length > 2) return null
     const instance = found.find(each => each.name === labels[0])
     if (labels.length === 2 && instance === undefined) return null
-    const able = instance === undefined || labels.length === 1 ? bestFirst(available(found)) : [instance]
-    const first = labels.length === 1 ? firstChoice(found) : able
+    const eligible = instance === undefined || labels.length === 1 ? bestFirst(available(found)) : [instance]
+    const first = labels.length === 1 ? firstChoice(found) : eligible
     const addresses = this.addressRecords(
       name,
       first.flatMap(each => each.addresses),
     )
     const more = [
-      ...able.map(each => this.srv(name, each)),
-      ...eachText(able).map(each => this.txt(name, each)),
+      ...eligible.map(each => this.srv(name, each)),
+      ...eachText(eligible).map(each => this.txt(name, each)),
     ]
-    return this.some(name, type, [...addresses, ...more], this.targets(able))
+    return this.some(name, type, [...addresses, ...more], this.targets(eligible))
   }
 
   /** Answers for names like `_web._tcp` (RFC 2782), and for their instances when browsing (RFC 6763). */

@@ -15,7 +15,7 @@ export interface CacheSession {
   /** Leased files that other clients are waiting to change. */
   readonly wanted: Set<string>
   /** The last recall sent to the client, repeated until the client returns those leases. */
-  told: { readonly number: number; readonly keys: readonly string[] }
+  reported: { readonly number: number; readonly keys: readonly string[] }
   /** Wakes the listening call. */
   wake: () => void
   /** Counts the client's calls that wait for recalls. A new one means that the previous one's connection is gone. */
@@ -45,7 +45,7 @@ export class CacheLeaseTable {
     if (this.sessions.size >= SESSIONS_MAX) return false
     const reported = { number: 0, keys: [] }
     const nobody = { wake: () => {}, listeners: 0 }
-    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), told: reported, ...nobody })
+    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), reported, ...nobody })
     return true
   }
 
@@ -55,7 +55,7 @@ export class CacheLeaseTable {
 
   /** @param key - identifies the file; the same for all its handles */
   hold(session: CacheSession, key: string, handle: Handle): boolean {
-    if (this.changing.has(key) || session.wanted.has(key) || session.told.keys.includes(key)) return false
+    if (this.changing.has(key) || session.wanted.has(key) || session.reported.keys.includes(key)) return false
     if (!session.holds.has(key) && session.holds.size >= HOLDS_MAX) return false
     session.holds.set(key, handle)
     let holders = this.holders.get(key)
@@ -73,8 +73,8 @@ export class CacheLeaseTable {
 
   /** Releases the leases of the last recall, once the client has dropped those files. */
   giveBack(session: CacheSession): void {
-    const { keys, number } = session.told
-    session.told = { number, keys: [] }
+    const { keys, number } = session.reported
+    session.reported = { number, keys: [] }
     for (const key of keys) this.release(session, key)
   }
 
@@ -82,10 +82,10 @@ export class CacheLeaseTable {
   call(session: CacheSession, isNext: boolean): Called {
     if (isNext) {
       const keys = [...session.wanted].slice(0, FILES)
-      session.told = { number: session.told.number + 1, keys }
+      session.reported = { number: session.reported.number + 1, keys }
       for (const key of keys) session.wanted.delete(key)
     }
-    const { number, keys } = session.told
+    const { number, keys } = session.reported
     return { isKnown: true, number, files: keys.flatMap(key => session.holds.get(key) ?? []) }
   }
 
@@ -132,7 +132,7 @@ export class CacheLeaseTable {
     for (const key of keys)
       for (const session of this.holders.get(key) ?? []) {
         isFree = false
-        if (session.told.keys.includes(key)) continue
+        if (session.reported.keys.includes(key)) continue
         session.wanted.add(key)
         session.wake()
       }

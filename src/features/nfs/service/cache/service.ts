@@ -110,7 +110,7 @@ export class CacheLeases implements CacheV1Service {
     const turn = ++session.listeners
     session.wake()
     for (const exported of this.markedAt.keys()) await this.mark(exported)
-    const isGivenBack = number === session.told.number
+    const isGivenBack = number === session.reported.number
     if (isGivenBack) {
       this.table.giveBack(session)
       if (session.wanted.size === 0) {
@@ -173,11 +173,11 @@ export class CacheLeases implements CacheV1Service {
   }
 
   /** Runs a change once no client holds these files. */
-  async change<R>(files: readonly NfsFh3[], context: RpcContext, act: () => R | Promise<R>): Promise<R> {
+  async change<R>(files: readonly NfsFh3[], context: RpcContext, action: () => R | Promise<R>): Promise<R> {
     if (!this.table.isUsed && this.isQuietOver) {
       this.unnamed++
       try {
-        return await act()
+        return await action()
       } finally {
         this.unnamed--
       }
@@ -190,7 +190,7 @@ export class CacheLeases implements CacheV1Service {
         if (this.isClosed) throw RpcStatusError.accepted(SYSTEM_ERR)
         await new Promise<void>(resolve => this.waiting.push(resolve))
       }
-      return await act()
+      return await action()
     } finally {
       this.table.changed(keys)
     }

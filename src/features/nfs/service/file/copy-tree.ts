@@ -9,7 +9,7 @@ import { type BigIntStats, constants, openSync } from 'node:fs'
 import { copyFile, link, lstat, mkdir, readdir, symlink, unlink } from 'node:fs/promises'
 import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import { copySparse } from './copy-sparse.ts'
-import { itself, PLACE, statsOf, syncPathDescriptor, withFile } from './host-files.ts'
+import { procPath, PATH_FLAGS, statsOf, syncPathDescriptor, withFile } from './host-files.ts'
 
 /** Maximum attempts to copy a file that changes during the copy. */
 const TRIES = 3
@@ -54,7 +54,7 @@ class Copier {
     without: CopyTreeOptions['without'],
   ): Promise<void> {
     const stats = statsOf(from)
-    const names = await readdir(itself(from), { encoding: 'latin1' })
+    const names = await readdir(procPath(from), { encoding: 'latin1' })
     // Use the earlier copy only if it is a real directory: it may have a symbolic link at this name.
     const before =
       earlier !== null && (await lstat(earlier).catch(() => null))?.isDirectory() ? earlier : null
@@ -65,7 +65,7 @@ class Copier {
       const below = (directory: Buffer): Buffer =>
         Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')])
       // A file that was removed just now is left out.
-      const fd = await fileCalls.open(OWN_IDENTITY, from, name, PLACE).later().catch(nullIf('ENOENT'))
+      const fd = await fileCalls.open(OWN_IDENTITY, from, name, PATH_FLAGS).later().catch(nullIf('ENOENT'))
       if (fd !== null) await withFile(fd, () => this.entry(fd, below(to), before && below(before)))
     }
     await copyAttributes(from, to, stats)
@@ -97,7 +97,7 @@ class Copier {
   private async file(from: number, to: Buffer, first: BigIntStats): Promise<void> {
     let stats = first
     for (let left = TRIES; left > 0; left--) {
-      await this.content(Buffer.from(itself(from)), to, stats)
+      await this.content(Buffer.from(procPath(from)), to, stats)
       const now = statsOf(from)
       const isStill = now.ctimeNs === stats.ctimeNs
       stats = now
@@ -124,7 +124,7 @@ function isCloned(from: Buffer, to: Buffer): Promise<boolean> {
 /** Gives a copy the owner, permissions and times of its original, and writes it to stable storage. */
 function copyAttributes(from: number, to: Buffer, stats: BigIntStats): Promise<void> {
   const noList = nullIf('ENODATA', 'ENOTSUP')
-  return withFile(openSync(to, PLACE), async fd => {
+  return withFile(openSync(to, PATH_FLAGS), async fd => {
     // In a user namespace, a file's owner may be unmapped.
     if (IS_SUPERUSER)
       await fileCalls

@@ -3,7 +3,7 @@ import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync, op
 import { type FileCall, fileCalls, hasCode, O_PATH, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 
 /** Flags that open a file of any type without side effects. A symbolic link is opened itself, not followed. */
-export const PLACE = O_PATH | constants.O_NOFOLLOW
+export const PATH_FLAGS = O_PATH | constants.O_NOFOLLOW
 /**
  * Flags for reading. Opening fails instead of blocking the node if a local program holds a lease on the file
  * (fcntl(2)).
@@ -13,7 +13,7 @@ export const WRITING = constants.O_WRONLY | constants.O_NONBLOCK
 const OWNER_READS_AND_WRITES = 0o600
 
 /** Returns a path to an open file that works even after a rename. */
-export const itself = (fd: number): string => `/proc/self/fd/${fd}`
+export const procPath = (fd: number): string => `/proc/self/fd/${fd}`
 
 /** Returns an open file's attributes. Synchronous, since they are in memory and need no disk access. */
 export const statsOf = (fd: number): BigIntStats => fstatSync(fd, { bigint: true })

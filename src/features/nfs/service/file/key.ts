@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto'
 import { type BigIntStats, statfsSync } from 'node:fs'
 import { AT_HANDLE_FID, type KernelHandle, kernelHandleOf } from '../../../../stack/host/file/calls.ts'
-import { itself, statsOf } from './host-files.ts'
+import { procPath, statsOf } from './host-files.ts'
 
 export const KEY_BYTES = 12
 /** Types of file systems, see statfs(2). */
@@ -25,7 +25,7 @@ export class Mount {
   constructor(root: number, path: string, outer: Mount | null) {
     this.outer = outer
     this.label = path
-    this.type = statfsSync(itself(root)).type
+    this.type = statfsSync(procPath(root)).type
     this.id = this.handleOf(root)?.mountId
     this.device = statsOf(root).dev
   }

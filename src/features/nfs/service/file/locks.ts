@@ -126,13 +126,13 @@ export class FileLocks implements Mirrored {
   private take(stored: StoredLock): void {
     const path = keyOf(stored.key.slice(LOCKS.length))
     const known = this.locks.get(path)
-    const isTakenAway = known !== undefined && known.lease !== 0n && known.lease !== stored.lease
-    if (isTakenAway && this.isOurs(path)) void this.putBack(path, { ...known }, stored)
+    const isRevoked = known !== undefined && known.lease !== 0n && known.lease !== stored.lease
+    if (isRevoked && this.isOurs(path)) void this.restore(path, { ...known }, stored)
     else this.accept(path, stored)
   }
 
   /** A lock ends only with its lease. So it stays in force until the store refuses to put it back for that reason. */
-  private async putBack(path: string, known: Known, stored: StoredLock): Promise<void> {
+  private async restore(path: string, known: Known, stored: StoredLock): Promise<void> {
     const { key, createRevision, modRevision } = stored
     const isSame = unchanged(key, createRevision === 0n ? 0n : modRevision)
     const value = this.xdr.encode(storedLockXdr, { format: 1, lock: known.lock })

@@ -173,14 +173,14 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     { handle }: nlm.RangeLock,
     context: RpcContext,
     isReclaim: boolean,
-    act: (target: CallTarget) => Promise<LockStatus> | LockStatus,
+    action: (target: CallTarget) => Promise<LockStatus> | LockStatus,
   ): Promise<LockStatus> | LockStatus {
     // Accept reclaims only during the grace period: afterwards another client may have held the lock.
     if (isReclaim !== this.isInGrace) return LockStatus.DENIED_GRACE_PERIOD
     return this.site.answer(
       { data: handle },
       context,
-      act,
+      action,
       why => STATUS_OF_FAILURE.get(why) ?? LockStatus.FAILED,
     )
   }
@@ -244,7 +244,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     address: string,
     program: number,
     version: number,
-    act: (client: RpcClient) => Promise<R>,
+    action: (client: RpcClient) => Promise<R>,
   ): Promise<R | null> {
     const lookup = rpcbindLookup(this.host, { address, timeoutMs: CALL_MS })
     const options = { address, program, version, lookup, timeoutMs: CALL_MS }
@@ -252,7 +252,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     if (client === null) return null
     this.calling.add(client)
     try {
-      return this.isClosed ? null : await act(client)
+      return this.isClosed ? null : await action(client)
     } catch {
       return null
     } finally {

@@ -22,14 +22,14 @@ export function changingProcedures(
     onDots: FailedStatus,
     isDir: boolean,
   ) => {
-    const act = async (directory: CallTarget): Promise<{ dirWcc: nfs.WccData }> => {
+    const action = async (directory: CallTarget): Promise<{ dirWcc: nfs.WccData }> => {
       directory.needName(name, onDots, true)
       directory.begin()
       await fileCalls.unlink(directory.caller, directory.fd, name, isDir).later()
       await afterChange(syncPathDescriptor(directory.fd))
       return { dirWcc: directory.wcc }
     }
-    return site.result(dir, context, act, directory => ({ dirWcc: wccOf(directory) }))
+    return site.result(dir, context, action, directory => ({ dirWcc: wccOf(directory) }))
   }
   return {
     setattr: (args, context) =>
@@ -48,14 +48,14 @@ export function changingProcedures(
         fromdirWcc: wccOf(source),
         todirWcc: wccOf(target),
       })
-      const act = (source: CallTarget): Promise<nfs.RENAME3res> =>
+      const action = (source: CallTarget): Promise<nfs.RENAME3res> =>
         site.result(
           to.dir,
           context,
           target => move(source, from.name, target, to.name).then(() => both(source, target)),
           target => both(source, target),
         )
-      return site.answer(from.dir, context, act, (status, source) => ({
+      return site.answer(from.dir, context, action, (status, source) => ({
         status,
         resfail: both(source, null),
       }))

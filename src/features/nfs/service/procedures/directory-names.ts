@@ -10,7 +10,7 @@
  */
 import { readdir } from 'node:fs/promises'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
-import { itself } from '../file/host-files.ts'
+import { procPath } from '../file/host-files.ts'
 import type { CallTarget } from '../site.ts'
 
 /** Most directories whose sorted names are cached for clients that ask for the next part. */
@@ -65,10 +65,10 @@ export class DirectoryNames {
     }
     const names = readNames(directory)
     this.cached.setNewest(id, { stamp: isSettled ? stamp : '', names })
-    const place = cursorAfter(await names, cookie)
-    if (cached === undefined || cookie === 0n) return place
+    const start = cursorAfter(await names, cookie)
+    if (cached === undefined || cookie === 0n) return start
     this.lastOffset = (this.lastOffset % OFFSET_MAX) + 1
-    return { ...place, offset: this.lastOffset }
+    return { ...start, offset: this.lastOffset }
   }
 }
 
@@ -91,7 +91,7 @@ function cursorAfter(names: readonly Named[], cookie: bigint): ListingCursor {
 }
 
 async function readNames({ exported, file, fd }: CallTarget): Promise<Named[]> {
-  const names = await readdir(itself(fd), { encoding: 'latin1' })
+  const names = await readdir(procPath(fd), { encoding: 'latin1' })
   const named = names
     .filter(name => exported.isListed(file, name))
     .map(name => ({ name, hash: hashOf(name) }))

@@ -12,7 +12,7 @@ import { cookieAt, DirectoryNames, type Named } from './directory-names.ts'
 import { transferBytesOf } from './looking.ts'
 
 /** Maximum files opened in one turn of the event loop. */
-const TOGETHER = 32
+const CONCURRENT_OPENS = 32
 const VERIFIER = new Uint8Array(8)
 // XDR sizes in a reply, in bytes: the parts around the entries; an entry without its name; attributes and handle of an
 // entry.
@@ -35,11 +35,11 @@ export class Listings {
     // RFC 1813 §3.3.17: `dircount` bounds the names and cookies alone. Some clients give 0.
     const fits = (names: number, bytes: number): boolean =>
       bytes <= maxcount && (names <= dircount || dircount === 0)
-    const act = async (directory: CallTarget): Promise<nfs.READDIRPLUS3resok> => {
+    const action = async (directory: CallTarget): Promise<nfs.READDIRPLUS3resok> => {
       const reply = await this.part(directory, args.cookie, fits, more)
       return { dirAttributes: directory.attributes(), cookieverf: VERIFIER, reply }
     }
-    return this.site.result(args.dir, context, act, directory => ({ dirAttributes: attributesIn(directory) }))
+    return this.site.result(args.dir, context, action, directory => ({ dirAttributes: attributesIn(directory) }))
   }
 
   /**
@@ -71,8 +71,8 @@ export class Listings {
     }
     if (end === from && from < names.length) throw new NfsFailure(Nfsstat3.NFS3ERR_TOOSMALL)
     const entries: nfs.Entryplus3[] = []
-    for (let at = from; at < end; at += TOGETHER) {
-      const some = names.slice(at, Math.min(end, at + TOGETHER))
+    for (let at = from; at < end; at += CONCURRENT_OPENS) {
+      const some = names.slice(at, Math.min(end, at + CONCURRENT_OPENS))
       if (at > from) await new Promise(setImmediate)
       const found = some.map((named, i) => entryOf(target, named, cookieAt(names, at + i, offset), isPlus))
       for (const one of await Promise.all(found)) if (one !== null) entries.push(one)

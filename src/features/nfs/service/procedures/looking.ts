@@ -7,7 +7,7 @@ import { fileCalls } from '../../../../stack/host/file/calls.ts'
 import { attributesOf } from '../attributes.ts'
 import { mayAccess } from '../caller.ts'
 import { NfsFailure } from '../failure.ts'
-import { itself } from '../file/host-files.ts'
+import { procPath } from '../file/host-files.ts'
 import {
   ACCESS3_DELETE,
   ACCESS3_EXECUTE,
@@ -53,9 +53,9 @@ type Procedure = 'getattr' | 'lookup' | 'access' | 'readlink' | 'fsstat' | 'fsin
 
 export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> {
   /** Adds the file's attributes to a result. */
-  const report = <T>(file: NfsFh3, context: RpcContext, act: (target: CallTarget) => Promise<T> | T) => {
+  const report = <T>(file: NfsFh3, context: RpcContext, action: (target: CallTarget) => Promise<T> | T) => {
     const own = (target: CallTarget | null) => ({ objAttributes: attributesIn(target) })
-    return site.result(file, context, async target => ({ ...(await act(target)), ...own(target) }), own)
+    return site.result(file, context, async target => ({ ...(await action(target)), ...own(target) }), own)
   }
   return {
     getattr: ({ object }, context) =>
@@ -88,20 +88,20 @@ export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> 
       report(object, context, file => ({ access: allowed(file, access) })),
     fsstat: ({ fsroot }, context) =>
       report(fsroot, context, async ({ fd }) => {
-        const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(itself(fd))
+        const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(procPath(fd))
         const bytes = { tbytes: blocks * bsize, fbytes: bfree * bsize, abytes: bavail * bsize }
         return { ...bytes, tfiles: files, ffiles: ffree, afiles: ffree, invarsec: 0 }
       }),
     fsinfo: ({ fsroot }, context) => {
-      const most = transferBytesOf(context)
+      const max = transferBytesOf(context)
       return report(fsroot, context, () => ({
-        rtmax: most,
-        rtpref: most,
+        rtmax: max,
+        rtpref: max,
         rtmult: 4_096,
-        wtmax: most,
-        wtpref: most,
+        wtmax: max,
+        wtpref: max,
         wtmult: 4_096,
-        dtpref: Math.min(most, LISTING_BYTES),
+        dtpref: Math.min(max, LISTING_BYTES),
         maxfilesize: FILE_BYTES_MAX,
         timeDelta: { seconds: 0, nseconds: 1 },
         properties: FSF3_LINK | FSF3_SYMLINK | FSF3_HOMOGENEOUS | FSF3_CANSETTIME,

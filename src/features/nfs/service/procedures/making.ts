@@ -29,16 +29,16 @@ type Described = Pick<nfs.CREATE3resok, 'obj' | 'objAttributes'>
 export function makingProcedures(
   site: NfsSite,
 ): Pick<NfsV3Service, 'create' | 'mkdir' | 'symlink' | 'mknod' | 'link'> {
-  /** @param act - creates the file, or finds the matching existing one */
+  /** @param action - creates the file, or finds the matching existing one */
   const make = <T>(
     { dir, name }: nfs.Diropargs3,
     context: RpcContext,
-    act: (directory: CallTarget) => Promise<T>,
+    action: (directory: CallTarget) => Promise<T>,
   ) => {
     const change = async (directory: CallTarget): Promise<T & { dirWcc: nfs.WccData }> => {
       directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
       directory.begin()
-      const made = await act(directory)
+      const made = await action(directory)
       await afterChange(syncPathDescriptor(directory.fd))
       return { ...made, dirWcc: directory.wcc }
     }
@@ -82,13 +82,13 @@ export function makingProcedures(
         fileAttributes: attributesIn(source),
         linkdirWcc,
       })
-      const act = async (source: CallTarget): Promise<nfs.LINK3res> => {
+      const action = async (source: CallTarget): Promise<nfs.LINK3res> => {
         await source.locate()
         const made = await make(where, context, directory => link(source, directory, where.name))
         if ('resok' in made) return { status: made.status, resok: both(source, made.resok.dirWcc) }
         return { status: made.status, resfail: both(source, made.resfail.dirWcc) }
       }
-      return site.answer(file, context, act, (status, source) => ({
+      return site.answer(file, context, action, (status, source) => ({
         status,
         resfail: both(source, wccOf(null)),
       }))

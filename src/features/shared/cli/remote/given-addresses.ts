@@ -48,9 +48,9 @@ export async function chooseAmong<P extends MemberAddress>(
   const answeredAt = performance.now()
   for (;;) {
     const { chosen, other, isMost } = compare(all)
-    const leastMs = !isMost ? AGREE_MS : all[0]!.state === 'pending' ? STAGGER_MS : 0
-    const leftMs = answeredAt + Math.max(leastMs, 2 * (answeredAt - began)) - performance.now()
-    if (leastMs === 0 || leftMs <= 0 || all.every(({ state }) => state !== 'pending')) {
+    const minMs = !isMost ? AGREE_MS : all[0]!.state === 'pending' ? STAGGER_MS : 0
+    const leftMs = answeredAt + Math.max(minMs, 2 * (answeredAt - began)) - performance.now()
+    if (minMs === 0 || leftMs <= 0 || all.every(({ state }) => state !== 'pending')) {
       if (other !== undefined && (other === all[0] || !isMost))
         throw mixedStores(chosen.endpoint, other.endpoint)
       return chosen

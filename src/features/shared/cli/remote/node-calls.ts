@@ -98,13 +98,13 @@ function withoutService(error: unknown, { name, node = 'this node', port, hint }
 
 function refused(line: Extract<RpcCallLine, { kind: 'failed' }> | null, service: NodeService): StackError {
   if (line === null) return new UnansweredCall('ERR_CONN_ABORTED', 'the call was given up')
-  const why = line.message.replace(/^procedure [^:]*: /, '')
+  const cause = line.message.replace(/^procedure [^:]*: /, '')
   if (line.code === 'ERR_ACCESS') {
-    const reason = why.replace(/^the server denied the call: /, '')
+    const reason = cause.replace(/^the server denied the call: /, '')
     return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
   }
   const endpoint = service.address === undefined ? '' : ` at ${service.address}`
-  return new UnansweredCall('ERR_HOST', `the ${service.name}${endpoint} did not answer: ${why}`, {
+  return new UnansweredCall('ERR_HOST', `the ${service.name}${endpoint} did not answer: ${cause}`, {
     mayHaveRun: line.outcome === 'unknown' || line.status === 'SYSTEM_ERR' || line.status === 'SUCCESS',
     hint: hintAfter(line, service),
     status: line.status,

@@ -6,7 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
 import { asTooOld } from '../../../../distributed/rpc/unknown-procedure.ts'
-import { isAway, isNotLeading } from '../../../../distributed/store/client/away.ts'
+import { isUnavailable, isNotLeading } from '../../../../distributed/store/client/away.ts'
 import type { LeaderCaller } from '../../../../distributed/store/client/group.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
 import {
@@ -123,7 +123,7 @@ export class NodeStoreCaller implements RpcCaller {
         end ??= performance.now() + LEADERLESS_MS
         if (!isNotLeading(answer) || performance.now() >= end) return answer
       } catch (error) {
-        this.goOn(error, isRepeatable(procedure), left > 0)
+        this.resume(error, isRepeatable(procedure), left > 0)
       }
       await this.backOff()
     }
@@ -135,9 +135,9 @@ export class NodeStoreCaller implements RpcCaller {
    * @param mayMove - another member may replace `home`
    * @throws `error` if the call cannot be retried
    */
-  private goOn(error: unknown, mayRepeat: boolean, mayMove: boolean): void {
+  private resume(error: unknown, mayRepeat: boolean, mayMove: boolean): void {
     const isFinal = error instanceof UnansweredCall && !mayRepeat
-    if (isFinal || !isAway(error) || this.signal.aborted) throw error
+    if (isFinal || !isUnavailable(error) || this.signal.aborted) throw error
     if (this.leader === null) {
       if (!mayMove || this.endpoints.length === 1) throw error
       this.isFound = false
@@ -154,7 +154,7 @@ export class NodeStoreCaller implements RpcCaller {
   linkWith<Api>(apiOf: (rpc: RpcCaller) => Api) {
     const api = apiOf({ call: this.once.bind(this) })
     return {
-      call: <T>(_waitsFor: string, act: (api: Api) => Promise<T>) => act(api),
+      call: <T>(_waitsFor: string, action: (api: Api) => Promise<T>) => action(api),
       backOff: () => this.backOff(),
       nowMs: () => performance.now(),
       close: () => {},
@@ -184,7 +184,7 @@ export class NodeStoreCaller implements RpcCaller {
   private async backOff(): Promise<void> {
     const leader = () => this.once(this.group.leader, undefined)
     const { address, port } = await leader().catch(error => {
-      this.goOn(error, true, true)
+      this.resume(error, true, true)
       return leader()
     })
     if (address !== '' && address !== this.leader?.address) {

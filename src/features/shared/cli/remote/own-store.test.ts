@@ -7,7 +7,7 @@ import { afterAll, expect, it, vi } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../../../test/support/free-port.ts'
 import { until } from '../../../../../test/support/until.ts'
-import { isAway } from '../../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { StoreV1Client } from '../../../../distributed/store/protocol/store-types.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
@@ -25,7 +25,7 @@ afterAll(() => rmSync(directory, { recursive: true }))
 
 it.each([false, true])('calls reach only the first store and its successor (kernel: %s)', async kernel => {
   const port = await freePort()
-  const serving = async (data: string, act: () => Promise<void>): Promise<void> => {
+  const serving = async (data: string, action: () => Promise<void>): Promise<void> => {
     const file = join(directory, 'n1.yaml')
     const store = { directory: `${data}-${kernel}`, port, ...(kernel && { kernel, address: '127.0.0.1' }) }
     writeFileSync(
@@ -36,7 +36,7 @@ it.each([false, true])('calls reach only the first store and its successor (kern
     const ended = run(`node run ${file}`, stop.signal)
     try {
       await until(async () => (await kv('list')).code === 0)
-      await act()
+      await action()
     } finally {
       stop.abort()
       await ended
@@ -61,7 +61,7 @@ it.each([false, true])('calls reach only the first store and its successor (kern
     expect((await kv('list')).stdout).toBe('name = other\n')
   })
   await serving('restored', async () => {
-    expect(isAway(await store.put('paid', 'yes').catch(error => error))).toBe(true)
+    expect(isUnavailable(await store.put('paid', 'yes').catch(error => error))).toBe(true)
     expect((await kv('load', `${backup} --lease-ttl=60s`)).code).toBe(0)
     await store.put('paid', 'yes')
     expect((await kv('list')).stdout).toBe('name = own\npaid = yes\n')

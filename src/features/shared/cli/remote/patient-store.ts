@@ -1,7 +1,7 @@
 /** Lets a command that follows a store wait for an election or a restart, and say that it does. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
-import { answered, isAway } from '../../../../distributed/store/client/away.ts'
+import { answered, isUnavailable } from '../../../../distributed/store/client/away.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { storeV1Procedures } from '../../../../distributed/store/protocol/store-types.ts'
@@ -9,7 +9,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { changesStore } from './node-store-caller.ts'
 
 /** Longest time without a leader or an answer, in ms. Elections take seconds, even with long timeouts. */
-const AWAY_MS = 60_000
+const OUTAGE_MS = 60_000
 const PAUSE_MS = 200
 
 export interface StoreFollower {
@@ -18,7 +18,7 @@ export interface StoreFollower {
 }
 
 /** Repeats reads while the store is away. A store that has never answered is not waited for: it may not exist. */
-export function patiently(caller: RpcCaller, { out, signal }: StoreFollower, awayMs = AWAY_MS): RpcCaller {
+export function patiently(caller: RpcCaller, { out, signal }: StoreFollower, awayMs = OUTAGE_MS): RpcCaller {
   let hasAnswered = false
   return {
     call: async (procedure, value) => {
@@ -32,7 +32,7 @@ export function patiently(caller: RpcCaller, { out, signal }: StoreFollower, awa
           hasAnswered = true
           return answer
         } catch (error) {
-          if (signal.aborted || !isAway(error) || !(hasAnswered || error instanceof StoreRefusal)) throw error
+          if (signal.aborted || !isUnavailable(error) || !(hasAnswered || error instanceof StoreRefusal)) throw error
           const { code, message } = notDone(error) as StackError
           const seconds = awayMs / 1_000
           if (since === null)

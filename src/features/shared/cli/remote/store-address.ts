@@ -79,16 +79,16 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
       } catch (cause) {
         signal.throwIfAborted()
         if (!(cause instanceof RpcError) || cause.code === 'ERR_BAD_ARGUMENT') throw cause
-        const why = cause.why()
+        const reason = cause.why()
         const endpoint = `${service.address} port ${port}`
         if (cause.code === 'ERR_ACCESS')
-          throw new StackError(cause.code, `the ${name} at ${endpoint}: ${why}`, {
+          throw new StackError(cause.code, `the ${name} at ${endpoint}: ${reason}`, {
             cause,
             hint: accessHint(cause, env),
           })
         throw cause.outcome === 'refused'
-          ? new StackError(cause.code, `no ${name} is reached at ${endpoint}: ${why}`, { cause, hint })
-          : new UnansweredCall('ERR_HOST', `the ${name} at ${endpoint} did not answer: ${why}`, {
+          ? new StackError(cause.code, `no ${name} is reached at ${endpoint}: ${reason}`, { cause, hint })
+          : new UnansweredCall('ERR_HOST', `the ${name} at ${endpoint} did not answer: ${reason}`, {
               cause,
               hint: hintAfter(cause, service),
               mayHaveRun: cause.mayHaveRun,

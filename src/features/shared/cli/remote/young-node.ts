@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../../stack/base/errors.ts'
 
 /** Uptime in ms by which a node, and the nodes started with it, have finished registering with the store. */
-const YOUNG_MS = 4_000
+const STARTUP_MS = 4_000
 const POLL_MS = 50
 
 export interface StartupWait {
@@ -19,10 +19,10 @@ export interface StartupWait {
 
 /** Retries `poll` while its target is missing but may appear soon. @throws any error from `poll` */
 export async function findSoon<T>(
-  { uptimeSeconds, signal, leastMs = 0 }: StartupWait,
+  { uptimeSeconds, signal, leastMs: minMs = 0 }: StartupWait,
   poll: () => Promise<T>,
 ): Promise<T> {
-  const end = performance.now() + Math.max(YOUNG_MS - uptimeSeconds * 1_000, leastMs)
+  const end = performance.now() + Math.max(STARTUP_MS - uptimeSeconds * 1_000, minMs)
   for (;;)
     try {
       return await poll()

@@ -134,7 +134,7 @@ class Segment {
   }
 
   /** Creates a namespace with an interface on this segment. */
-  place(name: string): PeerSite {
+  siteOf(name: string): PeerSite {
     const { fabric, label, site } = this
     const peerSite = site.namespace(`${label}${name}`)
     site.control(fabric.namespace, control => {
@@ -151,7 +151,7 @@ class Segment {
 
   caller(): StoreProcess {
     const folder = join(this.site.directory, this.label)
-    return new StoreProcess(null, { folder, stack: onLan(this.place('clients'), CLIENT), hasNoStore: true })
+    return new StoreProcess(null, { folder, stack: onLan(this.siteOf('clients'), CLIENT), hasNoStore: true })
   }
 }
 
@@ -167,13 +167,13 @@ const onLan = ({ namespace }: PeerSite, address: string, router = NEAR_ROUTER): 
 export function segmentMembersArm(site: BenchSite): Arm {
   const segment = new Segment(site, 'segment')
   const names = ['one', 'two', 'three']
-  const members = names.map((name, i) => segment.member(i, onLan(segment.place(name), SEGMENT_ADDRESSES[i]!)))
+  const members = names.map((name, i) => segment.member(i, onLan(segment.siteOf(name), SEGMENT_ADDRESSES[i]!)))
   return armOf('segment', 'on an Ethernet segment', members, segment.caller(), SEGMENT_ADDRESSES)
 }
 
 export function lanMembersArm(site: BenchSite): Arm {
   const segment = new Segment(site, 'lan')
-  const router = segment.place('router')
+  const router = segment.siteOf('router')
   const behind = site.namespace('lanbehind')
   const { near, far } = cable(site, behind, router, 0, 'behind')
   const common = { driver: 'ethernet' as const, netns: router.namespace }
@@ -186,8 +186,8 @@ export function lanMembersArm(site: BenchSite): Arm {
     config: { version: 1, name: 'router', forwarding: true, links },
   })
   const stacks = [
-    onLan(segment.place('one'), ADDRESSES[0]),
-    onLan(segment.place('two'), ADDRESSES[1]),
+    onLan(segment.siteOf('one'), ADDRESSES[0]),
+    onLan(segment.siteOf('two'), ADDRESSES[1]),
     { ...onLan(behind, ADDRESSES[2], FAR_ROUTER), memory: near },
   ]
   const members = stacks.map((stack, i) => segment.member(i, stack))

@@ -15,7 +15,7 @@ const FILL = { keys: 250_000, valueBytes: 4_096 } as const
 /** Timeout in ms for filling the store, or for a member to catch up. */
 const LONG_MS = 300_000
 /** Seconds the member stays down. Exceeds the time for which the other members keep history for a lagging member. */
-const AWAY_SECONDS = 6
+const OUTAGE_SECONDS = 6
 /** Baseline duration in seconds. Several are needed, because a snapshot occasionally slows one of them down. */
 const BEFORE_SECONDS = 8
 
@@ -32,7 +32,7 @@ export function returnArm(site: BenchSite): Arm {
     isFilled = true
     const away = ((await caller.ask<number>({ ask: 'leader', ...endpoint }, LONG_MS)) + 1) % members.length
     await members[away]!.stop()
-    await rate(AWAY_SECONDS)
+    await rate(OUTAGE_SECONDS)
     const before: number[] = []
     while (before.length < BEFORE_SECONDS) before.push(await rate())
     const start = performance.now()

@@ -8,7 +8,7 @@ import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { Leases } from '../../../../distributed/store/lease/leases.ts'
 import { canBootstrap } from '../../../../distributed/store/replication/bootstrap.ts'
 import { openStore } from '../../../../distributed/store/server/open.ts'
-import { STORE_WORDS } from '../../../../distributed/store/server/words.ts'
+import { STORE_WORDING } from '../../../../distributed/store/server/words.ts'
 import { missing, skipFor } from '../../../../stack/host/testing/requirements.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import { timersOf } from '../../../../stack/machine/timers.ts'
@@ -146,14 +146,14 @@ it('kv init lets a store begin in a folder that exists, and leaves a store alone
   expect(existsSync(folder)).toBe(false)
   mkdirSync(folder)
   const { disk } = new HostMachine().beginLife()
-  await expect(canBootstrap(disk, folder, STORE_WORDS)).rejects.toMatchObject({
+  await expect(canBootstrap(disk, folder, STORE_WORDING)).rejects.toMatchObject({
     hint: expect.stringContaining(`putnext kv init ${folder}`),
   })
   expect(await run(['kv', 'init', folder])).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('same file system'),
   })
-  expect(await canBootstrap(disk, folder, STORE_WORDS)).toBe(true)
+  expect(await canBootstrap(disk, folder, STORE_WORDING)).toBe(true)
   expect((await run(['kv', 'init', node.folder])).stderr).toContain('has a store already')
 })
 

@@ -1,7 +1,7 @@
 /** `putnext kv init`: initializes a store on a dedicated disk. */
 import { statSync } from 'node:fs'
 import { allowBootstrap } from '../../../../distributed/store/replication/bootstrap.ts'
-import { STORE_WORDS } from '../../../../distributed/store/server/words.ts'
+import { STORE_WORDING } from '../../../../distributed/store/server/words.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
@@ -13,7 +13,7 @@ export const kvInit: CommandRun = async ({ args, out }) => {
     throw new StackError('ERR_NOT_FOUND', `there is no folder ${directory}`, {
       hint: 'mount the disk there first; a node makes a directory that does not exist by itself',
     })
-  await allowBootstrap(new HostMachine().beginLife().disk, directory, STORE_WORDS)
+  await allowBootstrap(new HostMachine().beginLife().disk, directory, STORE_WORDING)
   if (found.dev === statSync(`${directory}/..`).dev)
     out.warn(
       `${directory} is on the same file system as the folder above it. If a disk belongs there, remove ${directory}/lock, mount the disk, and run this again`,

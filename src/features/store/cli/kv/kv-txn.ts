@@ -64,13 +64,13 @@ function compareOf(text: string): Compare {
 }
 
 function operationOf(text: string): Operation {
-  const [, what, word = '', value] = STEP.exec(text) ?? []
+  const [, label, word = '', value] = STEP.exec(text) ?? []
   const key = plain(word)
-  if (what === 'get' && value === undefined)
+  if (label === 'get' && value === undefined)
     return { kind: OperationKind.RANGE, range: { ...EVERYTHING, key } }
-  if (what === 'remove' && value === undefined)
+  if (label === 'remove' && value === undefined)
     return { kind: OperationKind.REMOVE, remove: { key, end: '', previous: false } }
-  if (what === 'put' && value !== undefined) {
+  if (label === 'put' && value !== undefined) {
     const flags = { lease: 0n, previous: false, keepValue: false, keepLease: false }
     return { kind: OperationKind.PUT, put: { key, value: storedValue(value), ...flags } }
   }

@@ -1,5 +1,5 @@
 /** `putnext lease run` and `fs lock`: a program that runs while its lease lasts. */
-import { isAway } from '../../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Lease, LeaseTime } from '../../../../distributed/store/lease/lease.ts'
 import { type LeaseOptions, Leases, TTL_MS } from '../../../../distributed/store/lease/leases.ts'
@@ -58,7 +58,7 @@ async function runUnderLease(
   const [ttlMs = TTL_MS, waitMs] = [args.number('ttl'), args.number('wait')]
   const held: Lease[] = []
   // While the store is down, no connection keeps this process alive.
-  const letGo = machine.hold()
+  const release = machine.hold()
   try {
     const named = await acquire(store, time, { ttlMs, ...(waitMs === undefined ? {} : { waitMs }), signal })
     held.unshift(named)
@@ -74,7 +74,7 @@ async function runUnderLease(
     throw error
   } finally {
     await Promise.all(held.map(lease => lease.abandon()))
-    letGo()
+    release()
   }
 }
 
@@ -90,7 +90,7 @@ function patientClient(invocation: Invocation): StoreClient {
   return new StoreClient(
     Object.assign(api, {
       silenceMs: SILENCE_MS,
-      isAway: (error: unknown) => hasAnswered && isAway(error),
+      isUnavailable: (error: unknown) => hasAnswered && isUnavailable(error),
       grant: async (request: GrantRequest) => {
         const reply = await grant(request)
         hasAnswered = true

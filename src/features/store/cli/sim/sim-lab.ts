@@ -87,7 +87,7 @@ export async function runLab(invocation: Invocation, file: string, seeds: SeedLi
   const progress = new SeedProgress(out, host, seeds.length)
   let runs = 0
   let failed = 0
-  let kept: CampaignResult | null = null
+  let lastResult: CampaignResult | null = null
   for (const seed of seeds) {
     if (signal.aborted) break
     progress.show(runs, failed)
@@ -95,7 +95,7 @@ export async function runLab(invocation: Invocation, file: string, seeds: SeedLi
     runs++
     const hasFailed = result.problems.length > 0
     // Keep the first failing result, or else the last result.
-    if (failed === 0) kept = result
+    if (failed === 0) lastResult = result
     if (hasFailed) failed++
     printResult(out, result)
     if (hasFailed) {
@@ -107,7 +107,7 @@ export async function runLab(invocation: Invocation, file: string, seeds: SeedLi
     await setImmediate()
   }
   out.progressDone()
-  if (path !== undefined && kept !== null) replaceFile(path, formatHistory(kept.history))
+  if (path !== undefined && lastResult !== null) replaceFile(path, formatHistory(lastResult.history))
   if (failed > 0) rememberFailure(host, campaign)
   if (failed > 0) out.failed({ code: 'ERR_CHECK_FAILED', message: `${failed} of ${runs} runs failed` })
   out.report({ runs, failed })

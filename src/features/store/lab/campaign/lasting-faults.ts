@@ -22,9 +22,9 @@ const DAY_MS = 86_400_000
 export function drawLastingFaults(topology: Topology, seed: number, ms: number): LabEvent[] {
   const random = new Prng(seedOf(seed, 'lasting faults'))
   const at = (atMs: number, faults: readonly Fault[]): LabEvent[] => faults.map(one => ({ ...one, atMs }))
-  const mostMs = linkDelayMsMax(topology)
-  const drawDelays = (): Fault[] => topology.links.map(link => lastingDelay(random, link, mostMs))
-  const changesDelay = mostMs > 0 && chance(random, 0.5)
+  const maxMs = linkDelayMsMax(topology)
+  const drawDelays = (): Fault[] => topology.links.map(link => lastingDelay(random, link, maxMs))
+  const changesDelay = maxMs > 0 && chance(random, 0.5)
   const spare = spareLinks(topology)
   // A certificate is not valid by a clock that is far off.
   const hasTrust = topology.nodes.some(node => node.trust !== undefined || node.allowAfterJoin !== undefined)
@@ -72,10 +72,10 @@ function linkDelayMsMax(topology: Topology): number {
   const stores = storeNodesOf(topology)
   if (stores.length === 0 || !isPlain(topology)) return 0
   const hops = Math.max(1, ...stores.map(({ name }) => Math.max(...hopsFrom(topology, name))))
-  const mostMs = Math.floor(roundTripMsMax(topology) / (2 * hops))
+  const maxMs = Math.floor(roundTripMsMax(topology) / (2 * hops))
   const isSlower = (link: LabLink): boolean =>
-    link.ends.some(({ node }) => parseImpairOptions(impairOf(link, node)).out.delay > mostMs * 1_000)
-  return topology.links.some(isSlower) ? 0 : mostMs
+    link.ends.some(({ node }) => parseImpairOptions(impairOf(link, node)).out.delay > maxMs * 1_000)
+  return topology.links.some(isSlower) ? 0 : maxMs
 }
 
 /** The links that only two members of a larger store use. The others connect both of them to a majority. */

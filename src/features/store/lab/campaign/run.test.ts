@@ -16,8 +16,8 @@ describe('sim/campaign', () => {
   it('a seed stands for its faults, which a lab file can say, and for its run', async () => {
     const faults = drawFaults(STORES, 7, 3_000)
     for (const fault of faults) {
-      const [when = '', what = ''] = eventText(fault).split(/: (.*)/)
-      expect(readEvent(FEATURES, when, what, STORES)).toEqual(fault)
+      const [when = '', label = ''] = eventText(fault).split(/: (.*)/)
+      expect(readEvent(FEATURES, when, label, STORES)).toEqual(fault)
       expect(fault.atMs + fault.forMs!).toBeLessThanOrEqual(3_000)
     }
     const result = await runCampaign(FEATURES, STORES, 1, { seconds: 1 })
@@ -52,8 +52,8 @@ describe('sim/campaign', () => {
       const cut = faults.flatMap(({ action, targets }) => (action === 'cut' ? targets : []))
       expect([...new Set(cut)].sort()).toEqual(cuts)
       for (const fault of faults) {
-        const [when = '', what = ''] = eventText(fault).split(/: (.*)/)
-        expect(readEvent(FEATURES, when, what, lab)).toEqual(fault)
+        const [when = '', label = ''] = eventText(fault).split(/: (.*)/)
+        expect(readEvent(FEATURES, when, label, lab)).toEqual(fault)
       }
     })
 

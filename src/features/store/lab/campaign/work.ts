@@ -121,13 +121,13 @@ async function exchange(store: StoreClient, key: string, before: string, value: 
 /** Increments a counter, retrying on conflict. */
 export async function count({ stores, client, random }: CampaignWorker): Promise<void> {
   const store = pick(random, stores)
-  const act = () =>
+  const action = () =>
     store.transact(async txn => {
       const sum = Number(text(await txn.get('count')) ?? 0) + 1
       txn.put('count', `${sum}`)
       return sum
     })
-  await client.do({ f: 'add', key: `${nameOf(store)}/count`, value: 1 }, act, hasFailed)
+  await client.do({ f: 'add', key: `${nameOf(store)}/count`, value: 1 }, action, hasFailed)
 }
 
 /** Reads and appends to lists in a transaction, on one store or across two. */
@@ -184,7 +184,7 @@ export async function useLease(worker: CampaignWorker): Promise<void> {
   const ttlMs = LEASE_MS_MIN + random.below(LEASE_MS_MAX - LEASE_MS_MIN)
   const lease = await new Leases(store, node.runtime).acquire(LEASE, { ttlMs, waitMs: LEASE_WAIT_MS })
   const value = Number(lease.number)
-  const use = (what: string): Intent => ({ f: 'use', key: `${nameOf(store)}/${what}`, value })
+  const use = (label: string): Intent => ({ f: 'use', key: `${nameOf(store)}/${label}`, value })
   let isHeld = true
   const byClock = recorder.client()
   const useByClock = async (): Promise<void> => {

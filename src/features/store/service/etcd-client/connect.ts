@@ -5,7 +5,7 @@ import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { abortable, type WithSignal } from '../../../../distributed/store/client/abortable.ts'
 import { checkOptions } from '../../../../distributed/store/client/arguments.ts'
-import { isAway } from '../../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../../../distributed/store/client/client.ts'
 import { ETCD_STORE } from '../../../../distributed/store/client/status.ts'
 import { requesterOf } from '../../../../distributed/store/protocol/queue.ts'
@@ -86,7 +86,7 @@ export class EtcdApi implements StoreApi {
   private readonly transactions: Transactions
   private readonly queues: EtcdQueues
   private readonly watches: EtcdChanges
-  readonly isAway = isAway
+  readonly isAway = isUnavailable
 
   /** @throws StackError `ERR_BAD_ARGUMENT` */
   constructor(host: SocketHost, url: string, timeoutMs = TIMEOUT_MS) {
@@ -114,8 +114,8 @@ export class EtcdApi implements StoreApi {
   }
 
   /** Adds the compacted revision to a compaction refusal, since etcd's error does not include it. */
-  private async refusalOr<T>(act: () => Promise<T>): Promise<T | string> {
-    const outcome = await refusalOr(act)
+  private async refusalOr<T>(action: () => Promise<T>): Promise<T | string> {
+    const outcome = await refusalOr(action)
     return outcome === COMPACTED ? `${COMPACTED} ${await this.watches.compacted()}` : outcome
   }
 

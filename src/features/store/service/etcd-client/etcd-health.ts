@@ -1,5 +1,5 @@
 /** The health of a store that is kept in etcd: etcd has answered a read lately. */
-import { Again } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/again.ts'
 import type { TimeSource } from '../../../../stack/base/delay.ts'
 
 /** Pause between two reads, in ms. A read itself outlasts an election of etcd. */
@@ -7,10 +7,10 @@ const PAUSE_MS = 5_000
 
 export class EtcdHealth {
   problem: string | null = null
-  private readonly reader: Again
+  private readonly reader: SerialTask
 
   constructor(time: TimeSource, read: () => Promise<unknown>) {
-    this.reader = new Again(time, async () => {
+    this.reader = new SerialTask(time, async () => {
       this.problem = await read().then(
         () => null,
         (error: Error) => `etcd does not answer a read: ${error.message}`,

@@ -32,7 +32,7 @@ import type { Transactions } from './transactions.ts'
 const SECOND_MS = 1_000
 const TTL_MS_MAX = 9_000_000_000_000
 /** Maximum number of leases queried concurrently. */
-const ASKED_TOGETHER = 32
+const CONCURRENT_QUERIES = 32
 
 export class EtcdLeases {
   private readonly link: EtcdLink
@@ -90,8 +90,8 @@ export class EtcdLeases {
   async describe(): Promise<LeasesTold> {
     const { leases: all } = await this.link.call(leaseMethods.leases, {})
     const leases: LeaseTold[] = []
-    for (let at = 0; at < all.length && leases.length < LEASES_TOLD; at += ASKED_TOGETHER) {
-      const some = await Promise.all(all.slice(at, at + ASKED_TOGETHER).map(({ id }) => this.timeToLive(id)))
+    for (let at = 0; at < all.length && leases.length < LEASES_TOLD; at += CONCURRENT_QUERIES) {
+      const some = await Promise.all(all.slice(at, at + CONCURRENT_QUERIES).map(({ id }) => this.timeToLive(id)))
       leases.push(...some.filter(({ keyCount }) => keyCount > 0).slice(0, LEASES_TOLD - leases.length))
     }
     return { leases, others: all.length - leases.length }

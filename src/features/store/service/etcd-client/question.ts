@@ -93,4 +93,4 @@ export class ChangesQuery {
   }
 }
 
-const gone = (why: string): GrpcError => new GrpcError('UNAVAILABLE', why)
+const gone = (reason: string): GrpcError => new GrpcError('UNAVAILABLE', reason)

@@ -14,9 +14,9 @@ const SESSION_MS = 60_000
 export class EtcdSession {
   private readonly client: () => StoreClient
   private readonly runtime: Runtime
-  private keptLease: Promise<RenewedLease> | null = null
+  private renewedLease: Promise<RenewedLease> | null = null
   /** The lease of the latest session. */
-  private lasts = 0n
+  private latestLease = 0n
   private next = 1
   /** Numbers of the changes not yet answered, in order. */
   private readonly open = new Set<number>()
@@ -27,21 +27,21 @@ export class EtcdSession {
     this.runtime = runtime
   }
 
-  async numbered<T>(act: (request: Request) => Promise<T>): Promise<T> {
+  async numbered<T>(action: (request: Request) => Promise<T>): Promise<T> {
     const session = await this.lease()
     const number = this.next++
     this.open.add(number)
     try {
       const [settled = number] = this.open
-      return await act({ session, number, settled })
+      return await action({ session, number, settled })
     } finally {
       this.open.delete(number)
     }
   }
 
   async lease(): Promise<bigint> {
-    this.keptLease ??= this.begin()
-    return (await this.keptLease).grant.lease
+    this.renewedLease ??= this.begin()
+    return (await this.renewedLease).grant.lease
   }
 
   private async begin(): Promise<RenewedLease> {
@@ -51,10 +51,10 @@ export class EtcdSession {
       const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
       const lease = new RenewedLease(client, this.runtime, grant, askedAt)
       lease.signal.addEventListener('abort', () => this.lost(grant.lease))
-      this.lasts = grant.lease
+      this.latestLease = grant.lease
       return lease
     } catch (error) {
-      this.keptLease = null
+      this.renewedLease = null
       // The change that waits for the session was not sent.
       throw notDone(error)
     }
@@ -62,16 +62,16 @@ export class EtcdSession {
 
   /** Marks the session as lost. The next change starts a new one. */
   lost(lease: bigint): void {
-    if (this.lasts === lease) this.keptLease = null
+    if (this.latestLease === lease) this.renewedLease = null
   }
 
   /** Stops renewing the lease. */
   abandon(): void {
-    void this.keptLease?.then(lease => lease.release()).catch(() => {})
+    void this.renewedLease?.then(lease => lease.release()).catch(() => {})
   }
 
   async close(): Promise<void> {
-    const lease = await this.keptLease?.catch(() => null)
+    const lease = await this.renewedLease?.catch(() => null)
     await lease?.release().catch(() => {})
   }
 }

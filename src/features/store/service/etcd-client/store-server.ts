@@ -63,7 +63,7 @@ const TOO_LONG = 'answer-too-long' satisfies RefusalReason
 const LOST = 'answer-lost' satisfies RefusalReason
 const STORES = 'etcd-stores' satisfies RefusalReason
 const MEMBERS = 'etcd-members' satisfies RefusalReason
-const AWAY = 'etcd-away' satisfies RefusalReason
+const UNAVAILABLE = 'etcd-away' satisfies RefusalReason
 const CENTRE_KEYS = 'centre-keys' satisfies RefusalReason
 
 /** Permits all but a centre's keys. */
@@ -145,13 +145,13 @@ class EtcdStoreService implements StoreV1Service {
     const trust = trustOf(this.api.link.host.runtime)
     if (!trust?.refusalOf(CENTRE_KEYS_RULE, principal.identity ?? null, true)) return ''
     const refusal = this.api.client.get(CENTRE_MARK).then(mark => (mark === null ? '' : CENTRE_KEYS))
-    return unlessAway<string>(refusal, AWAY)
+    return unlessUnavailable<string>(refusal, UNAVAILABLE)
   }
 
   async txn(change: Change, context: RpcContext): Promise<TxnReply> {
     const refusal = BARRED.mayRun(change.txn) ? '' : await this.centreRefusal(context)
     if (refusal !== '') return { isDone: false, refusal }
-    const reply = await unlessAway(this.api.txn(change), { isDone: false, refusal: AWAY })
+    const reply = await unlessUnavailable(this.api.txn(change), { isDone: false, refusal: UNAVAILABLE })
     const isLong = reply.isDone && weightOfResult(reply.done.result) > ANSWER_BYTES_MAX
     if (!isLong) return reply
     return { isDone: false, refusal: isReadOnly(change.txn) ? TOO_LONG : LOST }
@@ -162,26 +162,26 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   grant(request: GrantRequest): Promise<GrantReply> {
-    return unlessAway(this.api.grant(request), { isGranted: false, refusal: AWAY })
+    return unlessUnavailable(this.api.grant(request), { isGranted: false, refusal: UNAVAILABLE })
   }
 
   renew(holder: Holder): Promise<number> {
-    return unlessAway(this.api.renew(holder), -1)
+    return unlessUnavailable(this.api.renew(holder), -1)
   }
 
   release(holder: Holder): Promise<string> {
-    return unlessAway(this.api.release(holder), AWAY)
+    return unlessUnavailable(this.api.release(holder), UNAVAILABLE)
   }
 
   compact(revision: bigint): Promise<string> {
-    return unlessAway(this.api.compact(revision), AWAY)
+    return unlessUnavailable(this.api.compact(revision), UNAVAILABLE)
   }
 
   async changes(request: ChangesRequest, context: RpcContext): Promise<ChangesReply> {
     context.stepAside()
-    const reply = await unlessAway(this.api.changes(request, context.signal), {
+    const reply = await unlessUnavailable(this.api.changes(request, context.signal), {
       isTold: false,
-      refusal: AWAY,
+      refusal: UNAVAILABLE,
     })
     // Checked afterwards, since a centre may have begun while the call waited.
     const refusal = hasCentreKeys(request) ? await this.centreRefusal(context) : ''
@@ -201,15 +201,15 @@ class EtcdStoreService implements StoreV1Service {
 
   async revoke(lease: bigint, context: RpcContext): Promise<string> {
     const refusal = await this.centreRefusal(context)
-    if (refusal === AWAY || (refusal !== '' && mayHaveCentreKeys(await this.api.leases.timeToLive(lease))))
+    if (refusal === UNAVAILABLE || (refusal !== '' && mayHaveCentreKeys(await this.api.leases.timeToLive(lease))))
       return refusal
-    return unlessAway(this.api.revoke(lease), AWAY)
+    return unlessUnavailable(this.api.revoke(lease), UNAVAILABLE)
   }
 
   async savepoints(known: UndoCounts, context: RpcContext): Promise<SavepointsSeen> {
     const refusal = await this.centreRefusal(context)
-    const none = { refusal: refusal || AWAY, revision: 0n, savepoints: [], more: false }
-    return refusal === '' ? unlessAway(this.api.savepoints(known), none) : none
+    const none = { refusal: refusal || UNAVAILABLE, revision: 0n, savepoints: [], more: false }
+    return refusal === '' ? unlessUnavailable(this.api.savepoints(known), none) : none
   }
 
   leader() {
@@ -268,7 +268,7 @@ class EtcdStoreService implements StoreV1Service {
 /**
  * Returns `away` if etcd times out. The client then resends its change with the same number, so it takes effect once.
  */
-async function unlessAway<T>(answer: Promise<T>, away: T): Promise<T> {
+async function unlessUnavailable<T>(answer: Promise<T>, away: T): Promise<T> {
   try {
     return await answer
   } catch (error) {

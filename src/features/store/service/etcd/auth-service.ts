@@ -15,7 +15,7 @@ import {
   type PeopleChange,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import { PasswordDesk } from '../../../trust/service/people/password-desk.ts'
+import { PasswordVerifier } from '../../../trust/service/people/password-desk.ts'
 import { headerOf } from './answers.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
@@ -28,15 +28,15 @@ const [READ, WRITE, READ_WRITE] = [0, 1, 2]
 
 // biome-ignore lint/complexity/noExcessiveLinesPerFunction: a table of methods
 export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Runtime): Served[] {
-  const desk = PasswordDesk.of(runtime)
+  const verifier = PasswordVerifier.of(runtime)
   const current = <Q, A>(
     method: GrpcMethod<Q, A>,
-    act: (request: Q, people: People, call: CallContext) => Partial<A> | Promise<Partial<A>>,
+    action: (request: Q, people: People, call: CallContext) => Partial<A> | Promise<Partial<A>>,
   ): Served =>
     answers(method, async (request, call) => {
       try {
         await store.updatePeople()
-        return { ...(await act(request, store.people, call)), header: headerOf(store, 0n) }
+        return { ...(await action(request, store.people, call)), header: headerOf(store, 0n) }
       } catch (error) {
         throw asEtcdError(error)
       }
@@ -44,13 +44,13 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
   /** @param isOwn - whether the request concerns only the caller, who then needs no role */
   const managing = <Q, A>(
     method: GrpcMethod<Q, A>,
-    act: (request: Q, people: People, call: CallContext) => Partial<A> | Promise<Partial<A>>,
+    action: (request: Q, people: People, call: CallContext) => Partial<A> | Promise<Partial<A>>,
     isOwn: (request: Q, user: string, people: People) => boolean = () => false,
   ): Served =>
     current(method, (request, people, call) => {
       const permit = callers.permitOf(call)
       failIf(!mayManage(permit) && (permit.user === null || !isOwn(request, permit.user, people)), 'denied')
-      return act(request, people, call)
+      return action(request, people, call)
     })
   const mayManage = (permit: Permit): boolean => (callers.hasTrust ? permit.mayChangeUsers : permit.mayAll)
   const change = async (wanted: PeopleChange): Promise<object> => {
@@ -59,12 +59,12 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
   }
   /** An empty password would admit every caller, so it counts as none. */
   const hashOf = (password: string, { address }: CallContext) =>
-    password === '' ? null : desk.hash(password, address)
+    password === '' ? null : verifier.hash(password, address)
 
   return [
     current(authMethods.authenticate, async ({ name, password }, people, { address }) => {
       failIf(!people.isEnforced, 'auth-disabled')
-      const user = await desk.check({ name, password, address }, () => store.people.users.get(name))
+      const user = await verifier.check({ name, password, address }, () => store.people.users.get(name))
       if (user === null) throw etcdError('auth-failed')
       return { token: tokenFor(store.people, user, runtime.wallMs()) }
     }),

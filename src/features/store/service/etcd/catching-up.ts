@@ -15,13 +15,13 @@ const TIMEOUT_MS = 1_000
 interface Waiting {
   readonly isThere: () => boolean
   readonly until: Instant
-  readonly settle: (isThere: boolean) => void
+  readonly settle: (exists: boolean) => void
 }
 
 /** @returns false while the store is being reopened */
-function holds(isThere: () => boolean): boolean {
+function holds(exists: () => boolean): boolean {
   try {
-    return isThere()
+    return exists()
   } catch (error) {
     if (error instanceof StoreRefusal) return false
     throw error
@@ -31,7 +31,7 @@ function holds(isThere: () => boolean): boolean {
 export class CatchingUp {
   private readonly time: LeaseTime
   private waiting: Waiting[] = []
-  private readonly check = (): void => this.look()
+  private readonly check = (): void => this.poll()
   private readonly timer = new Timer(this.check)
   private readonly onApplied: (check: () => void) => void
 
@@ -42,12 +42,12 @@ export class CatchingUp {
   }
 
   /** @returns false if it took too long */
-  until(isThere: () => boolean): Promise<boolean> | true {
-    if (holds(isThere)) return true
+  until(exists: () => boolean): Promise<boolean> | true {
+    if (holds(exists)) return true
     this.onApplied(this.check)
     const until = after(this.time.clock.now(), milliseconds(TIMEOUT_MS))
     return new Promise(settle => {
-      this.waiting.push({ isThere, until, settle })
+      this.waiting.push({ isThere: exists, until, settle })
       this.arm()
     })
   }
@@ -57,11 +57,11 @@ export class CatchingUp {
     if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(POLL_MS)))
   }
 
-  private look(): void {
+  private poll(): void {
     if (this.waiting.length === 0) return
     const now = this.time.clock.now()
-    this.waiting = this.waiting.filter(({ isThere, until, settle }) => {
-      const isDone = holds(isThere)
+    this.waiting = this.waiting.filter(({ isThere: exists, until, settle }) => {
+      const isDone = holds(exists)
       if (isDone || now >= until) settle(isDone)
       return !isDone && now < until
     })

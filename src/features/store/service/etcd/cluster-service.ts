@@ -88,9 +88,9 @@ function parseEndpoint(url: string): { readonly address: string; readonly port: 
 }
 
 /** Converts the errors of a call on the members to those that clients get. */
-export async function askMembership<T>(act: () => Promise<T>): Promise<T> {
+export async function askMembership<T>(action: () => Promise<T>): Promise<T> {
   try {
-    return await act()
+    return await action()
   } catch (error) {
     if (!(error instanceof StoreRefusal)) throw asEtcdError(error)
     failIf(error.reason === 'member-missing', 'member-not-found')

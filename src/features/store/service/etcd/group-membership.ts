@@ -11,7 +11,7 @@ import { Timer } from '../../../../stack/base/timers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdMember, EtcdMembership } from './etcd-store.ts'
 import type { LeaderForwarder } from './leader-way.ts'
-import { Newcomer } from './newcomer.ts'
+import { NewMemberProbe } from './newcomer.ts'
 
 /** Timeout in ms; shorter than etcdctl's. */
 const TIMEOUT_MS = 4_000
@@ -47,19 +47,19 @@ export class GroupMembership implements EtcdMembership {
     endpoint: { readonly address: string; readonly port: number },
     asLearner: boolean,
   ): Promise<bigint> {
-    let newcomer = null as Newcomer | null
+    let probe = null as NewMemberProbe | null
     try {
       await this.withGroup(async group => {
-        const added = new Newcomer(this.host, await group.addLearner(endpoint))
-        newcomer = added
+        const added = new NewMemberProbe(this.host, await group.addLearner(endpoint))
+        probe = added
         if (!asLearner) await group.untilJoined(added.member, member => added.see(member))
       })
     } catch (error) {
-      if (newcomer === null || !(error instanceof GrpcError)) throw error
-      if (newcomer.isDown) throw downError(newcomer.member)
-      return newcomer.member.id
+      if (probe === null || !(error instanceof GrpcError)) throw error
+      if (probe.isDown) throw downError(probe.member)
+      return probe.member.id
     }
-    const { id, votes } = newcomer!.member
+    const { id, votes } = probe!.member
     await this.known(members => members.some(one => one.id === id && !(votes && one.isLearner)))
     return id
   }
@@ -74,7 +74,7 @@ export class GroupMembership implements EtcdMembership {
     return this.withGroup(group => group.lead(id))
   }
 
-  private async withGroup<T>(act: (group: Group) => Promise<T>): Promise<T> {
+  private async withGroup<T>(action: (group: Group) => Promise<T>): Promise<T> {
     const { clock, timers } = this.host.runtime
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
@@ -88,7 +88,7 @@ export class GroupMembership implements EtcdMembership {
           nowMs: () => clock.now() / 1_000,
           close: () => {},
         }
-        return act(new Group(link, { signal: late.signal }))
+        return action(new Group(link, { signal: late.signal }))
       })
     } finally {
       timers.cancel(timer)

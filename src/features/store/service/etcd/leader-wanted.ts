@@ -23,16 +23,16 @@ export function hasLeader(store: EtcdStore): boolean {
   }
 }
 
-export class LeaderWanted {
+export class RequireLeader {
   private readonly store: EtcdStore
-  private readonly everyTimeout: (act: () => void) => () => void
+  private readonly everyTimeout: (action: () => void) => () => void
   private readonly streams = new Set<Exchange<unknown, unknown>>()
   /** Election timeouts without a leader. */
   private missed = 0
   private stopLooking: (() => void) | null = null
 
   /** @param everyTimeout - calls a function once per election timeout; returns a function that stops it */
-  constructor(store: EtcdStore, everyTimeout: LeaderWanted['everyTimeout']) {
+  constructor(store: EtcdStore, everyTimeout: RequireLeader['everyTimeout']) {
     this.store = store
     this.everyTimeout = everyTimeout
   }

@@ -43,12 +43,12 @@ export class LeaderForwarder {
   }
 
   /** @throws StoreRefusal if the leader refuses; GrpcError if no leader was found in time */
-  async ask<T>(act: (link: StoreConnection) => Promise<T>): Promise<T> {
+  async ask<T>(action: (link: StoreConnection) => Promise<T>): Promise<T> {
     failIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
     if (this.inFlight < AT_ONCE) this.inFlight++
     else await new Promise<void>(resolve => this.waiting.push(resolve))
     try {
-      return await this.patiently(act)
+      return await this.patiently(action)
     } catch (error) {
       throw isTemporary(error) ? etcdError('timed-out') : error
     } finally {
@@ -58,12 +58,12 @@ export class LeaderForwarder {
     }
   }
 
-  private async patiently<T>(act: (link: StoreConnection) => Promise<T>): Promise<T> {
+  private async patiently<T>(action: (link: StoreConnection) => Promise<T>): Promise<T> {
     const { runtime } = this.host
     const end = after(runtime.clock.now(), milliseconds(TIMEOUT_MS))
     const isBusy = (error: unknown): boolean =>
       error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < end
-    return untilAnswered(runtime, BUSY_MS, async () => act(await this.connected()), isBusy)
+    return untilAnswered(runtime, BUSY_MS, async () => action(await this.connected()), isBusy)
   }
 
   private connected(): Promise<StoreConnection> {

@@ -10,7 +10,7 @@ const DOWN_MS = 3_000
 /** Interval between calls to a member that the leader does not hear, in ms. */
 const CALL_MS = 1_000
 
-export class Newcomer {
+export class NewMemberProbe {
   /** The member as the leader last listed it. */
   member: MemberTold
   private readonly host: SocketHost

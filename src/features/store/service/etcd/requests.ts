@@ -86,12 +86,12 @@ export function txnOf(request: TxnRequest, maxOperations: number): Txn {
   return txn
 }
 
-function toTxn({ compare, success, failure }: TxnRequest, most: number): Txn {
+function toTxn({ compare, success, failure }: TxnRequest, max: number): Txn {
   const count = Math.max(compare.length, success.length, failure.length)
-  failIf(count > most, 'too-many-operations')
+  failIf(count > max, 'too-many-operations')
   for (const { key } of compare) checkKey(key)
   // Nested operations share the remainder of the limit.
-  const toOperation = (one: RequestOp): Operation => operationOf(one, most - count)
+  const toOperation = (one: RequestOp): Operation => operationOf(one, max - count)
   return {
     compares: compare.map(compareOf),
     success: success.map(toOperation),
@@ -99,12 +99,12 @@ function toTxn({ compare, success, failure }: TxnRequest, most: number): Txn {
   }
 }
 
-function operationOf(request: RequestOp, most: number): Operation {
+function operationOf(request: RequestOp, max: number): Operation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = request
   if (requestRange !== null) return rangeOperation(requestRange)
   if (requestPut !== null) return putOperation(requestPut)
   if (requestDeleteRange !== null) return removeOperation(requestDeleteRange)
-  if (requestTxn !== null) return { kind: OperationKind.TXN, txn: toTxn(requestTxn, most) }
+  if (requestTxn !== null) return { kind: OperationKind.TXN, txn: toTxn(requestTxn, max) }
   throw etcdError('key-not-found')
 }
 

@@ -25,7 +25,7 @@ import type { EtcdStore } from './etcd-store.ts'
 import { detectProtocol } from './first-words.ts'
 import { createGateway } from './gateway.ts'
 import { kvService } from './kv-service.ts'
-import { LeaderWanted } from './leader-wanted.ts'
+import { RequireLeader } from './leader-wanted.ts'
 import { leaseService } from './lease-service.ts'
 import { lockService } from './lock-service.ts'
 import { maintenanceService } from './maintenance-service.ts'
@@ -69,16 +69,16 @@ export class EtcdServer {
   private readonly refused = new RefusedConnections()
   private readonly store: EtcdStore
   private readonly gate: CallerGate
-  private readonly leaderWanted: LeaderWanted
+  private readonly requireLeader: RequireLeader
 
   private constructor(host: SocketHost, store: EtcdStore, options: EtcdServerOptions) {
     const { port, address, maxRequestBytes = REQUEST_BYTES_MAX, reportLimit } = options
     this.store = store
     this.gate = options.gate ?? new CallerGate(host, { noun: 'the service etcd', place: 'services.etcd' })
     const every = repeating(host)
-    this.leaderWanted = new LeaderWanted(store, act => every(options.electionMs ?? ELECTION_MS, act))
+    this.requireLeader = new RequireLeader(store, action => every(options.electionMs ?? ELECTION_MS, action))
     const pacer = Pacer.of(host.runtime)
-    const served = servicesOf(host, store, options, every).map(one => this.leaderWanted.guard(one))
+    const served = servicesOf(host, store, options, every).map(one => this.requireLeader.guard(one))
     const maxBytes = maxRequestBytes + OVERHEAD_BYTES
     this.host = host
     this.grpc = new GrpcServer(served, { maxBytes, gate: this.gate })
@@ -174,21 +174,21 @@ export class EtcdServer {
     for (const giveUp of [...this.silent]) giveUp()
     this.gateway.close()
     this.endConnections()
-    this.leaderWanted.close()
+    this.requireLeader.close()
     this.store.close()
   }
 }
 
-/** Calls `act` every `ms` milliseconds. Returns a function that stops it. */
-type Every = (ms: number, act: () => void) => () => void
+/** Calls `action` every `ms` milliseconds. Returns a function that stops it. */
+type Every = (ms: number, action: () => void) => () => void
 
 function repeating({ runtime }: SocketHost): Every {
   const { clock, timers } = runtime
-  return (ms, act) => {
+  return (ms, action) => {
     const arm = (): void => timers.arm(timer, after(clock.now(), milliseconds(ms)))
     const timer = new Timer(() => {
       arm()
-      act()
+      action()
     })
     arm()
     return () => timers.cancel(timer)

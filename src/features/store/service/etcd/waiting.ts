@@ -135,10 +135,10 @@ function valueOfRange({ result }: TxnDone): KeyValue | null {
 /** Resolves when a key is deleted, or may have been. */
 function gone(store: EtcdStore, { key, modRevision }: KeyValue, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    const settle = (act: () => void): void => {
+    const settle = (action: () => void): void => {
       stop()
       signal.removeEventListener('abort', leave)
-      act()
+      action()
     }
     const leave = (): void => settle(() => reject(new GrpcError('CANCELLED', 'context canceled')))
     const stop = store.watch({

@@ -21,8 +21,8 @@ export interface WatchLimits {
   readonly fragmentBytes: number
   readonly pacer: Pacer
   readonly callers: EtcdCallers
-  /** Calls `act` every `ms` milliseconds. Returns a function that stops it. */
-  readonly every: (ms: number, act: () => void) => () => void
+  /** Calls `action` every `ms` milliseconds. Returns a function that stops it. */
+  readonly every: (ms: number, action: () => void) => () => void
 }
 
 /** Maximum watches per call. */

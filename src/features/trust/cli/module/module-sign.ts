@@ -79,10 +79,10 @@ function fileOf({ args }: Invocation): string {
   // A bare word names an installed package first, and then a folder, such as that of "module new".
   const path = findModuleFile(given, '.') ?? findModuleFile(`${given}/`, '.')
   if (path !== null) return path
-  const what = existsSync(given)
+  const label = existsSync(given)
     ? `the folder ${given} has no package.json`
     : `there is no file or installed package ${given}`
-  throw new StackError('ERR_NOT_FOUND', what, { hint: "name the module's file, as in hop/hop.mjs" })
+  throw new StackError('ERR_NOT_FOUND', label, { hint: "name the module's file, as in hop/hop.mjs" })
 }
 
 /** The name and version from the options, or else from the nearest package.json. */
@@ -175,7 +175,7 @@ export const moduleSign: CommandRun = async invocation => {
     ...(list === '' ? {} : { files: sha256(list) }),
   }
   if (list !== '') replaceFile(path + LIST_ENDING, list)
-  else if (readIfThere(path + SIGNATURE_ENDING).includes('\tfiles:'))
+  else if (readIfExists(path + SIGNATURE_ENDING).includes('\tfiles:'))
     rmSync(path + LIST_ENDING, { force: true })
   replaceFile(
     path + SIGNATURE_ENDING,
@@ -190,7 +190,7 @@ export const moduleSign: CommandRun = async invocation => {
   return EXIT_DONE
 }
 
-const readIfThere = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+const readIfExists = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
 
 export const moduleVerify: CommandRun = async invocation => {
   const { args, out } = invocation

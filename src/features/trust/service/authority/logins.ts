@@ -16,7 +16,7 @@ import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { networkAsker } from '../../../../stack/transport/audit.ts'
-import { PasswordDesk, TooManyAttempts } from '../people/password-desk.ts'
+import { PasswordVerifier, TooManyAttempts } from '../people/password-desk.ts'
 import type { Issuer } from './issuer.ts'
 import type { CertificateRecord } from './records.ts'
 import { REVOCATION_REASONS } from './settings.ts'
@@ -89,8 +89,8 @@ export class Logins {
         newPassword,
       } = parseLogin(request.body.toString())
       const { address } = request
-      const desk = PasswordDesk.of(this.runtime)
-      let user = await desk.check({ name, password, address }, async () =>
+      const verifier = PasswordVerifier.of(this.runtime)
+      let user = await verifier.check({ name, password, address }, async () =>
         (await this.source.users()).get(name),
       )
       if (user === null)
@@ -98,7 +98,7 @@ export class Logins {
           hint: 'an administrator sets a new password with "putnext user passwd"',
         })
       if (newPassword !== undefined) {
-        user = { ...user, password: await desk.hash(newPassword, address) }
+        user = { ...user, password: await verifier.hash(newPassword, address) }
         const changed = { user: name, password: user.password }
         await this.source.change({ kind: PeopleChangeKind.SET_PASSWORD, newPassword: changed })
       }
@@ -190,10 +190,10 @@ export class Logins {
 }
 
 /** Answers a POST. Errors have the form of RFC 9457, as those of ACME do. */
-async function answer({ method }: WebRequest, act: () => Promise<WebReply>): Promise<WebReply> {
+async function answer({ method }: WebRequest, action: () => Promise<WebReply>): Promise<WebReply> {
   if (method !== 'POST') return { status: 405, headers: { allow: 'POST' } }
   try {
-    return await act()
+    return await action()
   } catch (error) {
     if (!(error instanceof StackError)) throw error
     const isEarly = error instanceof TooManyAttempts

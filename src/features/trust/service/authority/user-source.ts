@@ -2,7 +2,7 @@
 
 import { NO_CLUSTER, type StoreLocation } from '../../../../distributed/serving/cluster-options.ts'
 import type { StoreApi } from '../../../../distributed/store/client/client.ts'
-import { lateStore, noStore, storeAt } from '../../../../distributed/store/client/late-store.ts'
+import { lazyStore, noStore, storeAt } from '../../../../distributed/store/client/late-store.ts'
 import { maybeDone } from '../../../../distributed/store/client/unanswered.ts'
 import { peopleCommand } from '../../../../distributed/store/people/commands.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
@@ -58,7 +58,7 @@ export class UserSource {
     const { host, name, cluster, find, address } = this.context
     const own = find(store)
     const remote = ({ store: addresses, port }: StoreLocation): StoreApi =>
-      lateStore(host, storeAt(addresses, port), noStore(host.runtime, 'authority.no-store')).api
+      lazyStore(host, storeAt(addresses, port), noStore(host.runtime, 'authority.no-store')).api
     if (own === null || 'url' in own.options) return remote(cluster ?? NO_CLUSTER)
     const server = own.running.server as StoreServer
     if (server.isReplicated) return remote({ store: [address() ?? '127.0.0.1'], port: own.options.port })
@@ -69,7 +69,7 @@ export class UserSource {
     void this.api?.close?.()
   }
 
-  private async ask<T>(act: (api: StoreApi) => T | Promise<T>): Promise<T> {
+  private async ask<T>(action: (api: StoreApi) => T | Promise<T>): Promise<T> {
     const { clock, timers } = this.context.host.runtime
     let timer!: Timer
     const late = new Promise<never>((_, reject) => {
@@ -78,7 +78,7 @@ export class UserSource {
     timers.arm(timer, after(clock.now(), milliseconds(STORE_MS)))
     try {
       while (this.asking !== null) await Promise.race([this.asking, late])
-      const asked = Promise.resolve((this.api ??= this.connect())).then(act)
+      const asked = Promise.resolve((this.api ??= this.connect())).then(action)
       const end = (): void => {
         this.asking = null
       }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { makeTestRuntime } from '../../../../stack/checks/testing/runtime.ts'
 import { Guesses } from './guesses.ts'
-import { PasswordDesk } from './password-desk.ts'
+import { PasswordVerifier } from './password-desk.ts'
 import { hashPassword, isPassword, type Scrypt, scryptOnThread } from './passwords.ts'
 
 const quick: Scrypt = async (password, salt) => createHash('sha256').update(salt).update(password).digest()
@@ -12,7 +12,7 @@ const quick: Scrypt = async (password, salt) => createHash('sha256').update(salt
 async function makeDesk() {
   const alice = { name: 'alice', roles: [], password: await hashPassword(quick, new Prng(1), 'secret') }
   const seen = { costs: [] as number[], running: 0, most: 0 }
-  const desk = new PasswordDesk(makeTestRuntime().runtime, async (password, salt, cost) => {
+  const verifier = new PasswordVerifier(makeTestRuntime().runtime, async (password, salt, cost) => {
     seen.costs.push(cost)
     seen.most = Math.max(seen.most, ++seen.running)
     const hash = await quick(password, salt, cost)
@@ -20,7 +20,7 @@ async function makeDesk() {
     return hash
   })
   const attempt = (name: string, password: string, address: string): Promise<string> =>
-    desk
+    verifier
       .check({ name, password, address }, () => (name === 'alice' ? alice : undefined))
       .then(
         user => user?.name ?? 'wrong',

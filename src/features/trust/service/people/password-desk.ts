@@ -37,9 +37,9 @@ export interface LoginAttempt {
   readonly address: string
 }
 
-const desks = new WeakMap<Runtime, PasswordDesk>()
+const desks = new WeakMap<Runtime, PasswordVerifier>()
 
-export class PasswordDesk {
+export class PasswordVerifier {
   private readonly runtime: Runtime
   private readonly derive: Scrypt
   private readonly guesses = new Guesses()
@@ -53,8 +53,8 @@ export class PasswordDesk {
     this.derive = derive
   }
 
-  static of(runtime: Runtime): PasswordDesk {
-    if (!desks.has(runtime)) desks.set(runtime, new PasswordDesk(runtime))
+  static of(runtime: Runtime): PasswordVerifier {
+    if (!desks.has(runtime)) desks.set(runtime, new PasswordVerifier(runtime))
     return desks.get(runtime)!
   }
 
@@ -103,11 +103,11 @@ export class PasswordDesk {
     if (waitMs > 0) throw new TooManyAttempts(waitMs)
   }
 
-  private async inTurn<T>(address: string, act: () => Promise<T>): Promise<T> {
+  private async inTurn<T>(address: string, action: () => Promise<T>): Promise<T> {
     if (this.running < AT_ONCE) this.running++
     else await this.wait(networkOf(address))
     try {
-      return await act()
+      return await action()
     } finally {
       this.startNext()
     }

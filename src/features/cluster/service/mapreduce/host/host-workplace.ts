@@ -38,14 +38,14 @@ export class HostWorkplace implements Workplace {
   private async verified({ map, combine, reduce }: JobSpec): Promise<VerifiedSteps | undefined> {
     if (this.signedCode === null) return undefined
     const modules = new Map<string, VerifiedModule>()
-    for (const { kind, what } of [map, combine, reduce]) {
+    for (const { kind, what: label } of [map, combine, reduce]) {
       if (kind === StepKind.PROGRAM)
         throw new StackError(
           'ERR_ACCESS',
-          `this node runs only signed code, and the command "${what}" cannot be verified: write the step as a module, and sign that`,
+          `this node runs only signed code, and the command "${label}" cannot be verified: write the step as a module, and sign that`,
         )
-      if (kind === StepKind.MODULE && !modules.has(what))
-        modules.set(what, await this.signedCode.admitModule(what))
+      if (kind === StepKind.MODULE && !modules.has(label))
+        modules.set(label, await this.signedCode.admitModule(label))
     }
     return modules
   }

@@ -40,9 +40,9 @@ export class TaskFiles {
     throw this.failure
   }
 
-  private watched<T>(isOwn: boolean, act: () => T): T {
+  private watched<T>(isOwn: boolean, action: () => T): T {
     try {
-      return act()
+      return action()
     } catch (error) {
       return this.keep(error, isOwn)
     }

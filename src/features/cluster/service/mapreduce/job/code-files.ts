@@ -21,8 +21,8 @@ const SYSTEM = /^\/(?:usr|s?bin|lib\w*|nix|dev|proc|sys)\//
 /** @param folder - working directory of programs */
 export function codeOf(steps: readonly Step[], folder: string): JobCode {
   const paths = new Set(
-    steps.flatMap(({ kind, what }) =>
-      kind === StepKind.MODULE ? [what] : kind === StepKind.PROGRAM ? scriptsOf(what, folder) : [],
+    steps.flatMap(({ kind, what: label }) =>
+      kind === StepKind.MODULE ? [label] : kind === StepKind.PROGRAM ? scriptsOf(label, folder) : [],
     ),
   )
   for (const path of paths)

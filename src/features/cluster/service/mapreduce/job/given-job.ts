@@ -13,7 +13,7 @@ import { filesOf, type InputOptions } from './inputs.ts'
 import type { PinnedSpec } from './pinned-spec.ts'
 
 const MAP_BYTES = 32 * 1_048_576
-const MAPS_LEAST = 4
+const MAPS_MIN = 4
 const TIMEOUT_MS = 600_000
 
 /** A MapReduce job as a program describes it before submitting it. */
@@ -106,7 +106,7 @@ export function jobSpec(given: GivenJob): JobSpec {
     tries,
     skips,
     timeoutMs,
-    maps: given.maps ?? Math.max(MAPS_LEAST, Math.ceil(total / MAP_BYTES)),
+    maps: given.maps ?? Math.max(MAPS_MIN, Math.ceil(total / MAP_BYTES)),
   }
   return spec
 }

@@ -11,7 +11,7 @@ export function hadoopCommand(
 ): string {
   const { map, combine, reduce, maps, reduces, tries, skips, timeoutMs } = spec
   const modules = new Set(
-    [map, combine, reduce].filter(({ kind }) => kind === StepKind.MODULE).map(({ what }) => what),
+    [map, combine, reduce].filter(({ kind }) => kind === StepKind.MODULE).map(({ what: label }) => label),
   )
   const settings = {
     'mapreduce.job.maps': maps,
@@ -38,7 +38,7 @@ export function hadoopCommand(
   return lines.join(' \\\n  ')
 }
 
-const programOf = (part: string, { kind, what }: Step): string =>
+const programOf = (part: string, { kind, what: label }: Step): string =>
   kind === StepKind.PROGRAM
-    ? what
-    : `putnext mapreduce-filter ${part} ${kind === StepKind.MODULE ? basename(what) : what}`
+    ? label
+    : `putnext mapreduce-filter ${part} ${kind === StepKind.MODULE ? basename(label) : label}`

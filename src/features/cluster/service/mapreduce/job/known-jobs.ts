@@ -21,8 +21,8 @@ export async function knownJobs(store: StoreClient, cluster: string, job?: strin
   const xdr = new XdrBytes()
   const inTurn = range.values.toSorted((a, b) => (a.createRevision < b.createRevision ? -1 : 1))
   return inTurn.flatMap(({ key, value }) => {
-    const [location, what] = [key.slice(0, key.lastIndexOf('/')), key.slice(key.lastIndexOf('/') + 1)]
-    if (what !== 'spec') return []
+    const [location, label] = [key.slice(0, key.lastIndexOf('/')), key.slice(key.lastIndexOf('/') + 1)]
+    if (label !== 'spec') return []
     const state = values.get(`${location}/state`)
     return [
       {

@@ -295,7 +295,7 @@ class JobMaster {
     const { files, maps } = this.spec
     const { isMap, index } = attempt.task
     const bad = report?.bad[0] ?? null
-    const what = `${isMap ? 'map' : 'reduce'} ${index}`
+    const label = `${isMap ? 'map' : 'reduce'} ${index}`
     const { path } = files[splitsOf(files, maps)[isMap ? index : 0]?.file ?? 0] ?? { path: '' }
     const where =
       bad === null
@@ -303,7 +303,7 @@ class JobMaster {
         : bad.isKey
           ? ` at key ${JSON.stringify(bad.what)}`
           : ` at byte ${bad.position} of ${path}, ${JSON.stringify(bad.what)}`
-    const problem = `${what} fails${where}: ${reason}`
+    const problem = `${label} fails${where}: ${reason}`
     this.tally.problem(problem)
     this.watcher?.mark(
       attemptMark(attemptOf(this.piece.name, attempt), `counts a failure of TASK on ${attempt.worker.name}`, {

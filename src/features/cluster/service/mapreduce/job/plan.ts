@@ -1,7 +1,7 @@
 /** Which worker does what: the decisions of a job's master, without I/O. */
 import type { BadRecord, Made, UnderWay } from '../mapreduce-types.ts'
 
-export interface WorkerSeat {
+export interface WorkerSlot {
   readonly name: string
   readonly address: string
   /** Number of tasks that the worker runs concurrently. */
@@ -11,7 +11,7 @@ export interface WorkerSeat {
 export interface TaskAttempt {
   readonly name: string
   readonly task: Task
-  readonly worker: WorkerSeat
+  readonly worker: WorkerSlot
   readonly beganMs: number
   readonly isBackup: boolean
   /** Whether this is the task's last allowed attempt. */
@@ -65,9 +65,9 @@ const tasksOf = (isMap: boolean, count: number, made: readonly Made[]): Task[] =
 
 /** Returns the workers that pass a test, or all if none does. */
 const preferring = (
-  workers: readonly WorkerSeat[],
-  test: (worker: WorkerSeat) => boolean,
-): readonly WorkerSeat[] => (workers.some(test) ? workers.filter(test) : workers)
+  workers: readonly WorkerSlot[],
+  test: (worker: WorkerSlot) => boolean,
+): readonly WorkerSlot[] => (workers.some(test) ? workers.filter(test) : workers)
 
 export class JobPlan {
   readonly maps: readonly Task[]
@@ -118,7 +118,7 @@ export class JobPlan {
   }
 
   /** Returns the attempts to start now. */
-  begin(nowMs: number, workers: readonly WorkerSeat[]): TaskAttempt[] {
+  begin(nowMs: number, workers: readonly WorkerSlot[]): TaskAttempt[] {
     if (this.problem !== null || this.isDone) return []
     const free = new Map(workers.map(worker => [worker.name, worker.slots]))
     for (const { worker } of this.running) free.set(worker.name, (free.get(worker.name) ?? 0) - 1)

@@ -26,9 +26,9 @@ export function splitsOf(files: readonly InputFile[], maps: number): Split[] {
   const share = Math.max(1, Math.ceil(total / Math.max(1, maps)))
   const splits: Split[] = []
   for (const [file, { path, size }] of files.entries()) {
-    const most = isPacked({ path }) ? size : share
+    const max = isPacked({ path }) ? size : share
     let start = 0
-    for (; (size - start) / most > SLOP; start += most) splits.push({ file, start, end: start + most })
+    for (; (size - start) / max > SLOP; start += max) splits.push({ file, start, end: start + max })
     if (start < size || size === 0) splits.push({ file, start, end: size })
   }
   if (splits.length > MAPS_MAX)

@@ -43,7 +43,7 @@ export class Tally {
       const read = [...tries].map(({ progress }) => progress)
       bytes += made === null ? Math.min(end - start, Math.max(0, ...read)) : end - start
     }
-    const [key, records] = [...this.hot].reduce((most, one) => (one[1] > most[1] ? one : most), ['', 0])
+    const [key, records] = [...this.hot].reduce((max, one) => (one[1] > max[1] ? one : max), ['', 0])
     return {
       bytes,
       total: this.total,

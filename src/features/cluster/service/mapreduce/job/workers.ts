@@ -6,7 +6,7 @@ import { MAPREDUCE_PORT } from '../limits.ts'
 import { type Farewell, MapreduceV1Client, type Order, type Report } from '../mapreduce-types.ts'
 import { ReplyTimeout, WORKER_CLIENT } from '../reply-timeout.ts'
 import type { MapReduceWorkerContext } from '../worker.ts'
-import type { WorkerSeat } from './plan.ts'
+import type { WorkerSlot } from './plan.ts'
 
 /** Time for which a worker that does not answer gets no tasks, in ms. */
 const REST_MS = 2_000
@@ -44,7 +44,7 @@ export class Workers {
     return this.known.has(name)
   }
 
-  get seats(): WorkerSeat[] {
+  get seats(): WorkerSlot[] {
     const now = this.nowMs
     return [...this.known]
       .filter(([, { slots, restsUntilMs }]) => slots > 0 && restsUntilMs <= now)

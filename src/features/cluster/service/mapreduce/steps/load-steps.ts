@@ -57,17 +57,17 @@ export async function loadSteps(
   }
 }
 
-const lacks = ({ what }: Step, name: string, example: string): StackError =>
-  new StackError('ERR_BAD_ARGUMENT', `${what} exports no ${name}`, { hint: example })
+const lacks = ({ what: label }: Step, name: string, example: string): StackError =>
+  new StackError('ERR_BAD_ARGUMENT', `${label} exports no ${name}`, { hint: example })
 
-async function functionsOf({ kind, what }: Step, verified?: VerifiedSteps): Promise<Functions> {
-  if (kind === StepKind.FOLD) return { reduce: foldOf(what)! }
+async function functionsOf({ kind, what: label }: Step, verified?: VerifiedSteps): Promise<Functions> {
+  if (kind === StepKind.FOLD) return { reduce: foldOf(label)! }
   if (kind !== StepKind.MODULE) return {}
   if (verified !== undefined) {
     const { prepareVerified } = await import('../../../../../distributed/trust/signatures/memory-import.ts')
-    return (await prepareVerified(verified.get(what)!).run()) as Functions
+    return (await prepareVerified(verified.get(label)!).run()) as Functions
   }
-  const path = resolve(what)
+  const path = resolve(label)
   if (!existsSync(path))
     throw new StackError('ERR_NOT_FOUND', `${path} cannot be read`, {
       hint: 'modules and inputs lie in a folder that all workers see',

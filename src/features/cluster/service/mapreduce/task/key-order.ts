@@ -46,11 +46,11 @@ export class KeyOrder {
     const order = new Uint32Array(numbers.length)
     for (let at = 0; at < order.length; at++) order[at] = halves[at * 2 + LOW]! & RECORDS
     for (let at = 1, from = 0; at <= order.length; at++) {
-      const isAlike =
+      const isSame =
         at < order.length &&
         halves[at * 2 + HIGH] === halves[from * 2 + HIGH] &&
         halves[at * 2 + LOW]! >>> RECORD_BITS === halves[from * 2 + LOW]! >>> RECORD_BITS
-      if (isAlike) continue
+      if (isSame) continue
       if (at - from > 1) order.subarray(from, at).sort(compare)
       from = at
     }

@@ -68,14 +68,14 @@ export const boundsOf = (source: BytesSource, start: number, end: number): [from
 export function* linesOf(source: BytesSource, position: number, stop: number): Generator<Lines> {
   let buffer = Buffer.allocUnsafe(CHUNK_BYTES)
   /** Bytes at the start of the buffer that were read before: a line that has not ended yet. */
-  let kept = 0
+  let retainedCount = 0
   while (position < stop) {
     const wanted = Math.min(buffer.length, stop - position)
-    const size = kept + fill(source, buffer.subarray(kept, wanted), position + kept)
+    const size = retainedCount + fill(source, buffer.subarray(retainedCount, wanted), position + retainedCount)
     if (size === 0) return
     if (position === 0) refuseWide(buffer.subarray(0, size))
     const to = size < wanted || position + size >= stop ? size : lastEnd(buffer, size)
-    kept = size - to
+    retainedCount = size - to
     if (to > 0) {
       yield { bytes: buffer, from: position === 0 ? markBytes(buffer, to) : 0, to, position }
       buffer.copyWithin(0, to, size)

@@ -53,13 +53,13 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
 function failingLine(
   batch: Lines,
   start: number,
-  act: (line: { from: number; to: number }) => void,
+  action: (line: { from: number; to: number }) => void,
 ): RecordFailure | null {
   let found: RecordFailure | null = null
   eachLine({ ...batch, from: start }, (from, to, next) => {
     if (found !== null) return
     try {
-      act({ from, to: next })
+      action({ from, to: next })
     } catch (error) {
       found = new RecordFailure(batch.position + from, decodeText(batch.bytes, from, to), error)
     }

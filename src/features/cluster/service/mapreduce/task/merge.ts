@@ -99,12 +99,12 @@ export class Merge {
       runs[0] = last
     }
     for (let at = 0; ;) {
-      let least = at
+      let min = at
       for (let child = 2 * at + 1; child < runs.length && child <= 2 * at + 2; child++)
-        if (this.isBefore(child, least)) least = child
-      if (least === at) return
-      this.swap(at, least)
-      at = least
+        if (this.isBefore(child, min)) min = child
+      if (min === at) return
+      this.swap(at, min)
+      at = min
     }
   }
 

@@ -7,11 +7,11 @@ const LF = 10
 const CR = 13
 const ZERO = 48
 /** Numbers up to this one are written digit by digit, without a string. */
-const DIGITS_MOST = 999_999_999
+const DIGITS_MAX = 999_999_999
 const DIGITS = 9
 const FIRST_BYTES = 65_536
 /** Most bytes of UTF-8 for one UTF-16 unit. */
-const UTF8_MOST = 3
+const UTF8_MAX = 3
 
 /** A value that a function may emit; null and undefined become an empty value. */
 export type Value = string | number | bigint | boolean | Uint8Array | null | undefined
@@ -29,7 +29,7 @@ export class LineWriter {
   }
 
   text(text: string): void {
-    this.reserve(text.length * UTF8_MOST)
+    this.reserve(text.length * UTF8_MAX)
     let size = this.bytes.write(text, this.size)
     if (size !== text.length && hasEscapes(text)) size = encode(text).copy(this.bytes, this.size)
     this.size += size
@@ -49,11 +49,11 @@ export class LineWriter {
   }
 
   number(number: number | string): void {
-    if (typeof number === 'string' || number < 0 || number > DIGITS_MOST || !Number.isInteger(number))
+    if (typeof number === 'string' || number < 0 || number > DIGITS_MAX || !Number.isInteger(number))
       return this.text(String(number))
     this.reserve(DIGITS)
     let digits = 1
-    for (let most = 10; number >= most; most *= 10) digits++
+    for (let max = 10; number >= max; max *= 10) digits++
     let rest = number
     for (let at = this.size + digits - 1; at >= this.size; at--) {
       const next = Math.floor(rest / 10)

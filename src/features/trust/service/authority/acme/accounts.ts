@@ -114,9 +114,9 @@ function readBinding(
   return { grant: issuer.admit(chain), boundBy: 'certificate' }
 }
 
-function checkInner({ header }: Jws, { url }: SignedRequest, what: string): void {
-  if (header.url !== url) throw new AcmeProblem('malformed', `${what} has another URL than the request`)
-  if (header.nonce !== undefined) throw new AcmeProblem('malformed', `${what} must not have a nonce`)
+function checkInner({ header }: Jws, { url }: SignedRequest, label: string): void {
+  if (header.url !== url) throw new AcmeProblem('malformed', `${label} has another URL than the request`)
+  if (header.nonce !== undefined) throw new AcmeProblem('malformed', `${label} must not have a nonce`)
 }
 
 function useCode(issuer: Issuer, binding: Jws, from: string): NodeGrant {

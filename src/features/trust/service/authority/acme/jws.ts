@@ -52,22 +52,22 @@ export interface Jws {
 }
 
 /** @throws AcmeProblem */
-export function jsonOf(bytes: Buffer, what: string): unknown {
+export function jsonOf(bytes: Buffer, label: string): unknown {
   try {
     return parseJson(bytes.toString())
   } catch (error) {
-    throw new AcmeProblem('malformed', `${what} is ${jsonProblem(error)}`)
+    throw new AcmeProblem('malformed', `${label} is ${jsonProblem(error)}`)
   }
 }
 
-/** Parses without verifying. @param what - names the JWS in errors @throws AcmeProblem */
-export function readJws(value: unknown, what: string): Jws {
-  const flat = shaped(FLATTENED, value, what)
+/** Parses without verifying. @param label - names the JWS in errors @throws AcmeProblem */
+export function readJws(value: unknown, label: string): Jws {
+  const flat = shaped(FLATTENED, value, label)
   const decode = (text: string, part: string): unknown => jsonOf(Buffer.from(text, 'base64url'), part)
-  const header = `the header of ${what}`
+  const header = `the header of ${label}`
   return {
     header: shaped(HEADER, decode(flat.protected, header), header),
-    payload: flat.payload === '' ? undefined : decode(flat.payload, `the payload of ${what}`),
+    payload: flat.payload === '' ? undefined : decode(flat.payload, `the payload of ${label}`),
     signed: Buffer.from(`${flat.protected}.${flat.payload}`),
     signature: Buffer.from(flat.signature, 'base64url'),
   }
@@ -116,15 +116,15 @@ export const thumbprintOf = (key: KeyObject): string =>
     .digest('base64url')
 
 /** @throws AcmeProblem unless `key` made the signature */
-export function checkSignature({ header, signed, signature }: Jws, key: KeyObject, what: string): void {
+export function checkSignature({ header, signed, signature }: Jws, key: KeyObject, label: string): void {
   const algorithm = ALGORITHMS.get(header.alg)
   if (algorithm === undefined || algorithm.key !== typeOf(key)) {
     const fault = algorithm === undefined ? 'is not supported' : 'does not fit the key'
     const members = { algorithms: [...ALGORITHMS.keys()] }
-    throw new AcmeProblem('badSignatureAlgorithm', `the algorithm of ${what} ${fault}`, { members })
+    throw new AcmeProblem('badSignatureAlgorithm', `the algorithm of ${label} ${fault}`, { members })
   }
   if (!verify(algorithm.hash, signed, { key, dsaEncoding: 'ieee-p1363' }, signature))
-    throw new AcmeProblem('malformed', `the signature of ${what} is wrong`)
+    throw new AcmeProblem('malformed', `the signature of ${label} is wrong`)
 }
 
 const macOf = (key: Uint8Array, signed: Buffer): Buffer => createHmac('sha256', key).update(signed).digest()

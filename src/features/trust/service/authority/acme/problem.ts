@@ -55,12 +55,12 @@ export class AcmeProblem extends Error {
   }
 }
 
-/** Validates a part of a request. @param what - names the part in the error @throws AcmeProblem */
-export function shaped<T>(schema: v.GenericSchema<unknown, T>, value: unknown, what: string): T {
+/** Validates a part of a request. @param label - names the part in the error @throws AcmeProblem */
+export function shaped<T>(schema: v.GenericSchema<unknown, T>, value: unknown, label: string): T {
   const result = v.safeParse(schema, value, { abortEarly: true })
   if (result.success) return result.output
   const [issue] = result.issues
   const path = v.getDotPath(issue)
   const fault = issue.input === undefined ? 'is missing' : `is invalid: ${issue.message.slice(0, 200)}`
-  throw new AcmeProblem('malformed', `${path === null ? what : `"${path}" of ${what}`} ${fault}`)
+  throw new AcmeProblem('malformed', `${path === null ? label : `"${path}" of ${label}`} ${fault}`)
 }
