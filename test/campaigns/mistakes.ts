@@ -20,7 +20,7 @@ interface Found extends Mistake {
 export const MISTAKES: readonly Found[] = [
   {
     name: 'a member whose log has rotted votes before the others have brought it up to date',
-    file: 'src/distributed/store/raft/standing.ts',
+    file: 'src/distributed/store/raft/raft-state.ts',
     right: 'return this.log.vote.candidate === FORGOTTEN',
     wrong: 'return false',
     lab: 'replicated',

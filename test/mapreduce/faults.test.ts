@@ -1,7 +1,7 @@
 /** Jobs on simulated nodes, whose workers and masters die, hang and are cut off: the outputs are those of a sequential run, to the byte. */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { lazyStore } from '../../src/distributed/store/client/late-store.ts'
+import { lazyStore } from '../../src/distributed/store/client/lazy-store.ts'
 import { endOfPrefix } from '../../src/distributed/store/client/text-keys.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import type { Node } from '../../src/entry/node.ts'

@@ -1,10 +1,10 @@
 /** A client stays with its own store, whatever comes to serve the addresses that it knows. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { isUnavailable } from '../../src/distributed/store/client/away.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
 import { connectStore, connectToStore } from '../../src/distributed/store/client/remote.ts'
+import { isUnavailable } from '../../src/distributed/store/client/unavailable.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
 import { LOADING_KEY } from '../../src/distributed/store/people/centre-keys.ts'
 import type { Node } from '../../src/entry/node.ts'

@@ -5,7 +5,7 @@ import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { readRemains } from '../../src/distributed/store/journal/anew.ts'
+import { readRemains } from '../../src/distributed/store/journal/reset.ts'
 import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
 import {
   JUMP_LEVEL,

@@ -14,12 +14,12 @@ import { Cluster } from './cluster.ts'
 import { Decider } from './decider.ts'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
 import { outMark, viewRoleMark } from './marks.ts'
+import { MemberSession, TTL_HEARTBEATS } from './member-session.ts'
 import type { Served, View } from './member-types.ts'
 import { Mirror } from './mirror.ts'
 import { checkName, checkPieceName, clusterKeys } from './names.ts'
 import { Piece } from './piece.ts'
 import { addPieces, removePieces } from './pieces.ts'
-import { MemberSession, TTL_HEARTBEATS } from './seat.ts'
 import { hasMaster } from './views.ts'
 import { type PieceRun, PieceWorker, type Program } from './worker.ts'
 
@@ -367,7 +367,8 @@ export class Member {
       if (this.leaving !== null) return void (await session.release().catch(() => {}))
       const { decider, worker } = (this.parts = this.partsOf(session))
       // Publish again if `work()` was called while this member was still joining.
-      if (session.presence.serves !== this.serves) void session.publish({ serves: this.serves }).catch(() => {})
+      if (session.presence.serves !== this.serves)
+        void session.publish({ serves: this.serves }).catch(() => {})
       this.reconcile()
       await anyAborted(session.signal)
       decider.end()
@@ -376,7 +377,11 @@ export class Member {
         outMark(this.leaving === null ? (session.signal.reason as Error).message : 'it leaves'),
       )
       if (this.leaving !== null) return
-      this.event('warn', 'member.out', `${this.name} dropped out: ${(session.signal.reason as Error).message}`)
+      this.event(
+        'warn',
+        'member.out',
+        `${this.name} dropped out: ${(session.signal.reason as Error).message}`,
+      )
       // Release the lease once our programs have returned, so that other members need not wait for it to expire.
       while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
         await this.changed()

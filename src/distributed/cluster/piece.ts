@@ -1,7 +1,7 @@
 /** A piece of work, as seen by the member that does it. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import type { MemberSession } from './seat.ts'
+import type { MemberSession } from './member-session.ts'
 
 /**
  * A unit of work that the cluster has assigned to this member. A member's `work` method passes it to your function.

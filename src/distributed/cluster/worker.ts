@@ -2,16 +2,16 @@
 
 import { backoff, delay } from '../../stack/base/delay.ts'
 import { followsFromAbort } from '../../stack/base/rethrow.ts'
-import { SerialTask } from '../base/again.ts'
+import { SerialTask } from '../base/serial-task.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
 import { startMark } from './marks.ts'
+import type { MemberSession } from './member-session.ts'
 import { pieceXdr } from './member-types.ts'
 import { Piece } from './piece.ts'
-import type { MemberSession } from './seat.ts'
 import { doIf, ifUnchanged, put, remove, valueBetween } from './steps.ts'
 
 /** Works on one piece. It should return when `piece.signal` is aborted. */
@@ -144,7 +144,8 @@ export class PieceWorker {
   close(reason: unknown): void {
     this.isClosed = true
     this.releases.end()
-    for (const { piece, seat: session } of this.context.running.values()) if (session === this.session) piece.stop(reason)
+    for (const { piece, seat: session } of this.context.running.values())
+      if (session === this.session) piece.stop(reason)
   }
 
   /** Whether any program is still running. */

@@ -68,7 +68,8 @@ export function readSessionRequest(sys: SysCredentials): SessionRequest | null {
 function cutUtf8(text: string, max: number): string {
   let retained = text
   // A negative length means that the cut split a surrogate pair.
-  while (utf8Bytes(retained) > max || (utf8Bytes(retained) < 0 && utf8Bytes(text) >= 0)) retained = retained.slice(0, -1)
+  while (utf8Bytes(retained) > max || (utf8Bytes(retained) < 0 && utf8Bytes(text) >= 0))
+    retained = retained.slice(0, -1)
   return retained
 }
 

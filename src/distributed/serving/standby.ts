@@ -9,7 +9,7 @@
 import { anyAborted } from '../../stack/base/abort.ts'
 import { pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
-import { within } from '../base/again.ts'
+import { within } from '../base/serial-task.ts'
 import type { Lease, LeaseTime } from '../store/lease/lease.ts'
 import { takeTurns } from '../store/lease/turns.ts'
 import { HealthWatch } from './health-watch.ts'

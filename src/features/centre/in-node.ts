@@ -58,7 +58,9 @@ function gauges({ services }: Node): MetricFamily[] {
 export const centreInNode: Partial<NodeFeature> = {
   agent: {
     joinSupervisor: async env =>
-      env[KEEPER_VARIABLE] === undefined ? null : (await import('./keeper/kept-child.ts')).joinSupervisor(),
+      env[KEEPER_VARIABLE] === undefined
+        ? null
+        : (await import('./keeper/supervised-child.ts')).joinSupervisor(),
     manages: config => config.centre !== undefined,
     loadSupervisor: async () => (await import('./keeper/keep-node.ts')).keepNode,
     insteadOfServices: openFollower,

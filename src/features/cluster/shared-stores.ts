@@ -1,7 +1,7 @@
 /** The clients of stores that the services of a node share. */
 
 import { NO_CLUSTER } from '../../distributed/serving/cluster-options.ts'
-import type { SharedStore } from '../../distributed/store/client/late-store.ts'
+import type { SharedStore } from '../../distributed/store/client/lazy-store.ts'
 import type { ServiceHooks, ServicesHost } from '../../node/running/hooks.ts'
 import type { ServiceContext } from '../../node/services/declaration.ts'
 import { store as ownStore } from '../store/service/store/declaration.ts'
@@ -12,7 +12,7 @@ export function shareStores(node: ServicesHost): ServiceHooks {
   const clientFor =
     (user: object): ServiceContext['store'] =>
     async (location, event = 'cluster.no-store') => {
-      const { SharedStore } = await import('../../distributed/store/client/late-store.ts')
+      const { SharedStore } = await import('../../distributed/store/client/lazy-store.ts')
       const { store, port } = location ?? node.config.cluster ?? NO_CLUSTER
       const key = `${store.toSorted()} ${port}`
       const entry = stores.get(key) ?? { shared: new SharedStore(node, store, port), users: new Set() }

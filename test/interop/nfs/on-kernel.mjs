@@ -5,5 +5,5 @@ import { NfsServer } from '../../../dist/service/nfs/server.js'
 const exports = {
   data: { directory: String(process.argv[2]), squash: /** @type {const} */ ('none'), insecure: true },
 }
-const { places } = await NfsServer.start(kernelHost(), { exports, port: 0, address: '127.0.0.1' })
-console.log(places[0]?.port)
+const { listening } = await NfsServer.start(kernelHost(), { exports, port: 0, address: '127.0.0.1' })
+console.log(listening[0]?.port)

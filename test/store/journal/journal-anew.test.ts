@@ -1,7 +1,7 @@
 /** A damaged journal is put aside: whenever the power fails meanwhile, the damage is found again, or the new beginning. */
 import { expect, it } from 'vitest'
-import { beginReset, readRemains } from '../../../src/distributed/store/journal/anew.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
+import { beginReset, readRemains } from '../../../src/distributed/store/journal/reset.ts'
 import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'

@@ -1,6 +1,6 @@
 /** A program ends by force, the next one goes on with what it finds, and then the power fails: what was acknowledged is there. */
 import { expect, it } from 'vitest'
-import { ElectionFile } from '../../../src/distributed/lecture/election/kept-file.ts'
+import { ElectionFile } from '../../../src/distributed/lecture/election/election-file.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import { World } from '../../../src/entry/sim.ts'
 import type { VirtualDisk } from '../../../src/lab/sim/disk.ts'

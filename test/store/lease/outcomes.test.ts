@@ -1,7 +1,7 @@
 /** What `acquire`, `hold` and `release` report while members of the store fail, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { StoreClient } from '../../../src/distributed/store/client/client.ts'
-import { lazyStore } from '../../../src/distributed/store/client/late-store.ts'
+import { lazyStore } from '../../../src/distributed/store/client/lazy-store.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
 import { Fence, type Lease, type LeaseOptions, Leases } from '../../../src/distributed/store/lease/index.ts'
 import { OperationKind } from '../../../src/distributed/store/protocol/store-types.ts'

@@ -6,8 +6,8 @@ import {
   type RaftMessage,
   writeMembers,
 } from '../../../src/distributed/store/raft/index.ts'
+import { FORGOTTEN } from '../../../src/distributed/store/raft/raft-state.ts'
 import { type Appended, type RaftBody, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
-import { FORGOTTEN } from '../../../src/distributed/store/raft/standing.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Duration, type Instant, milliseconds } from '../../../src/stack/base/time.ts'
 import { DiskLog } from './disk-log.ts'

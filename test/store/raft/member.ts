@@ -11,7 +11,7 @@ import {
   type ReadPoint,
   readMembers,
 } from '../../../src/distributed/store/raft/index.ts'
-import { FORGOTTEN } from '../../../src/distributed/store/raft/standing.ts'
+import { FORGOTTEN } from '../../../src/distributed/store/raft/raft-state.ts'
 import { assert } from '../../../src/stack/base/assert.ts'
 import { StackError } from '../../../src/stack/base/errors.ts'
 import type { Random } from '../../../src/stack/base/prng.ts'

@@ -35,7 +35,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a longer log wins, although its last entry is older',
-    file: 'standing.ts',
+    file: 'raft-state.ts',
     right: 'lastTerm > term || (lastTerm === term && lastIndex >= index)',
     wrong: 'lastIndex >= index',
   },
@@ -49,7 +49,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a member whose disk lost entries votes as if it had never had them',
-    file: 'standing.ts',
+    file: 'raft-state.ts',
     right: 'this.log.lost ?? {',
     wrong: '{',
     faults: ['lose', 'crash'],
@@ -63,7 +63,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a leader counts entries that a disk has lost',
-    file: 'standing.ts',
+    file: 'raft-state.ts',
     right: 'this.lacksEntries || this.log.isCut === true ? this.life + LOST : 0',
     wrong: '0',
     faults: ['lose', 'crash'],
@@ -181,7 +181,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a member that has forgotten its votes votes',
-    file: 'standing.ts',
+    file: 'raft-state.ts',
     right: 'this.hasForgotten ? FORGOTTEN : candidate',
     wrong: 'candidate',
   },

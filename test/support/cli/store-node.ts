@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { TTL_HEARTBEATS } from '../../../src/distributed/cluster/seat.ts'
+import { TTL_HEARTBEATS } from '../../../src/distributed/cluster/member-session.ts'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
 import { HANG_MS, until } from '../until.ts'
 import { type RunOptions, runLine, type Said } from './run-line.ts'

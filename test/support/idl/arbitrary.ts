@@ -1,9 +1,9 @@
 /** Random values of an interface's types, in the shape that the generated codecs take. */
 import * as fc from 'fast-check'
 import {
-  resolveAliases,
   type IdlField,
   type NamedType,
+  resolveAliases,
   type WireType,
 } from '../../../src/distributed/rpc/idl/model.ts'
 import {

@@ -29,7 +29,10 @@ export const ORDER = 'pay 10 to the baker; PIN 4711'
 const TIMEOUT_MS = 2_000
 
 /** Runs a bank on a node while `action` runs. `paid` lists the orders that it has carried out. */
-export async function withBank<T>(node: SceneNode, action: (paid: readonly string[]) => Promise<T>): Promise<T> {
+export async function withBank<T>(
+  node: SceneNode,
+  action: (paid: readonly string[]) => Promise<T>,
+): Promise<T> {
   const paid: string[] = []
   const server: RpcServer = await serveScene(
     node,

@@ -14,6 +14,7 @@ import { CallerGate, type Callers } from '../../../stack/socket/caller-gate.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Envelope } from '../../store/commit/sites.ts'
 import { type ElectionMessage, restartMember, startMember } from './election.ts'
+import { ElectionFile, type StoredElection } from './election-file.ts'
 import {
   electionV1Service,
   Heard,
@@ -25,7 +26,6 @@ import {
   type Vote,
   VoteKind,
 } from './election-types.ts'
-import { ElectionFile, type StoredElection } from './kept-file.ts'
 import { markStep } from './marks.ts'
 import { atRest, type Paced, type PacedStep, receivePaced, tick, wake } from './pace.ts'
 import { ElectionPeers } from './peers.ts'

@@ -76,7 +76,8 @@ function shapeOf(
   }
   if (type.kind === 'opaque' || type.kind === 'string') {
     const label = name?.text ?? type.kind
-    const hint = type.kind === 'string' ? `${label}<> or ${label}<N>` : `${label}[N], ${label}<> or ${label}<N>`
+    const hint =
+      type.kind === 'string' ? `${label}<> or ${label}<N>` : `${label}[N], ${label}<> or ${label}<N>`
     reader.fail(isOptional ? type.span : span, `this ${type.kind} has no length`, hint)
   }
   return { shape: isOptional ? 'optional' : 'plain', bound: null }

@@ -6,10 +6,10 @@
 import { type XdrCodec, type XdrFieldTable, xdr } from '../xdr/index.ts'
 import { PRIMITIVES } from './emit-codecs.ts'
 import {
-  resolveAliases,
   type IdlField,
   type NamedType,
   type ResolvedArm,
+  resolveAliases,
   type TypeBody,
   type WireType,
 } from './model.ts'

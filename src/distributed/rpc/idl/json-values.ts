@@ -17,10 +17,10 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { armOf, type DynamicFields } from './dynamic-codec.ts'
 import {
-  resolveAliases,
   type IdlEnumMember,
   type IdlField,
   type NamedType,
+  resolveAliases,
   type TypeBody,
   type WireType,
 } from './model.ts'

@@ -1,8 +1,8 @@
 /** Recursive types: reports those of infinite size, and detects linked lists. */
 import {
-  resolveAliases,
   type IdlProgram,
   type NamedType,
+  resolveAliases,
   type TypeBody,
   typesIn,
   type WireType,

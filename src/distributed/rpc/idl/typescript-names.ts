@@ -1,10 +1,10 @@
 /** Looks up the TypeScript name of each item in one interface. */
 import {
-  resolveAliases,
   type IdlField,
   type IdlInterface,
   type NamedType,
   type ResolvedVersion,
+  resolveAliases,
   type WireType,
 } from './model.ts'
 import { formsOf, lowerFirst, pascalCase, procedureForms, propertyCase } from './names.ts'

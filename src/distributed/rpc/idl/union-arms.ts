@@ -1,7 +1,13 @@
 /** The arms of a union as TypeScript sees them: which values of the discriminant each has. */
-import { resolveAliases, type IdlEnumMember, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
+import {
+  type IdlEnumMember,
+  type IdlField,
+  type ResolvedArm,
+  resolveAliases,
+  type TypeBody,
+} from './model.ts'
 import { memberName } from './names.ts'
-import { underlyingEnum, type TypeScriptNames } from './typescript-names.ts'
+import { type TypeScriptNames, underlyingEnum } from './typescript-names.ts'
 
 export type UnionBody = Extract<TypeBody, { kind: 'union' }>
 

@@ -2,7 +2,7 @@
 import type { BodySyntax, Declaration, UnionArm } from './ast.ts'
 import type { Constants } from './constants.ts'
 import { readTags } from './doc-tags.ts'
-import { resolveAliases, type IdlField, type ResolvedArm, type TypeBody } from './model.ts'
+import { type IdlField, type ResolvedArm, resolveAliases, type TypeBody } from './model.ts'
 import type { Problems } from './source.ts'
 
 /** The parts of the enclosing interface that a union needs. */

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeTestRuntime, type TestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { ReplyBudget } from './cached-reply.ts'
 import { type CachedCall, DuplicateCache, XidOrder } from './duplicate-cache.ts'
-import { ReplyBudget } from './kept-reply.ts'
 
 let bench: TestRuntime
 beforeEach(() => {

@@ -11,7 +11,13 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { type CachedState, freeReply, type RememberedCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import {
+  type CachedState,
+  freeReply,
+  type RememberedCall,
+  type ReplyBudget,
+  replyBytes,
+} from './cached-reply.ts'
 import { seqDiff } from './seq32.ts'
 import type { CallVerdict } from './session.ts'
 

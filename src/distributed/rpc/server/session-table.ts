@@ -13,7 +13,7 @@ import {
   sessionRequest,
   writeSessionHandle,
 } from '../session-wire.ts'
-import type { ReplyBudget } from './kept-reply.ts'
+import type { ReplyBudget } from './cached-reply.ts'
 import type { SavedCall, SavedSession } from './saved-sessions.ts'
 import { RpcSession, type SessionLimits, type SessionRecord } from './session.ts'
 

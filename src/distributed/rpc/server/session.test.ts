@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeTestRuntime, type TestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { ReplyBudget } from './kept-reply.ts'
+import { ReplyBudget } from './cached-reply.ts'
 import { RpcSession, type SessionLimits, type SessionRecord } from './session.ts'
 import { type OpenSession, SessionTable } from './session-table.ts'
 

@@ -9,7 +9,13 @@
  */
 import { assert } from '../../../stack/base/assert.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { type CachedState, freeReply, type RememberedCall, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import {
+  type CachedState,
+  freeReply,
+  type RememberedCall,
+  type ReplyBudget,
+  replyBytes,
+} from './cached-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
 import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from './seq32.ts'
 

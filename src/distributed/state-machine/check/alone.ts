@@ -2,8 +2,8 @@
 import { pick } from '../../../lab/sim/fault-kinds.ts'
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
+import { type DeepCopy, deepCopyOf, pathOfNaN } from './deep-copy.ts'
 import type { Mistake } from './mistake.ts'
-import { type DeepCopy, pathOfNaN, deepCopyOf } from './picture.ts'
 import { type Effect, Rehearsal } from './rehearsal.ts'
 import type { Subject } from './subject.ts'
 

@@ -7,11 +7,11 @@ import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { copySite, withLocation } from '../../../stack/base/user-code.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
 import { Rehearsals } from './alone.ts'
+import { shown } from './deep-copy.ts'
 import { runGroup } from './group-run.ts'
 import { judgeGroup } from './judge.ts'
 import { Mistake } from './mistake.ts'
 import type { StateMachineCheckOptions, StateMachineCheckReport } from './options.ts'
-import { shown } from './picture.ts'
 import { type ArgumentMakers, Subject, watched } from './subject.ts'
 
 const SEEDS = 10

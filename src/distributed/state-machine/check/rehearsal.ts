@@ -12,8 +12,8 @@ import { bytesText } from '../../../stack/base/text/size.ts'
 import { UNDONE_BYTES_MAX } from '../limits.ts'
 import { Schedule, type ScheduleRequest } from '../schedule.ts'
 import { sizeWithin } from '../state.ts'
+import { type DeepCopy, deepCopyOf, differenceOf, pathOfGrowth } from './deep-copy.ts'
 import type { Mistake } from './mistake.ts'
-import { differenceOf, type DeepCopy, pathOfGrowth, deepCopyOf } from './picture.ts'
 import {
   type CallerOutcome,
   type CommandMoment,

@@ -10,10 +10,10 @@ import { type ScheduleRequest, scheduler } from '../schedule.ts'
 import { initialState, migrated, restoreState, saveState, unsaveableError } from '../state.ts'
 import { TableTransaction } from '../table/transaction.ts'
 import { dismissPromise } from '../thrown.ts'
+import { type DeepCopy, deepCopyOf, differenceOf, shown } from './deep-copy.ts'
 import { type HostRead, watchHostReads } from './host-reads.ts'
 import { mark } from './mark.ts'
 import { hookLocation, type MachineRule, Mistake } from './mistake.ts'
-import { differenceOf, type DeepCopy, deepCopyOf, shown } from './picture.ts'
 
 /** Draws an argument. With null, the command or query is left out. */
 export type ArgumentMakers = Readonly<
@@ -290,7 +290,8 @@ export class Subject {
       () => resultReply(machine, value).subarray(1),
       error => encodingError(error, label, role),
     )
-    const change = machine.codec && differenceOf(deepCopyOf(value), deepCopyOf(this.decode(bytes, label)), role)
+    const change =
+      machine.codec && differenceOf(deepCopyOf(value), deepCopyOf(this.decode(bytes, label)), role)
     if (!change) return bytes
     throw this.mistake(
       'values',

@@ -17,7 +17,7 @@ import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { AwaitedChanges } from './changes.ts'
 import { callError, cancelled, failureOf, timedOut } from './failure.ts'
-import { LazyLink } from './late-link.ts'
+import { LazyLink } from './lazy-link.ts'
 import { type CallLink, type LeaderSearch, linkToLeader, type MachineLink } from './link.ts'
 import { ClientSession } from './session.ts'
 

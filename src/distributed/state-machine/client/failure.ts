@@ -12,7 +12,11 @@ const NOT_DONE = 'nothing was done'
 const UNKNOWN = 'the command may have been done, but not twice: make a query to find out'
 
 /** @param call - such as `tickets.buy` */
-export function callError(call: string, { code, why: reason, cause }: CallFailure, mayHaveRun: boolean): RpcError {
+export function callError(
+  call: string,
+  { code, why: reason, cause }: CallFailure,
+  mayHaveRun: boolean,
+): RpcError {
   const remedy =
     cause instanceof StackError && cause.hint !== undefined && hasOwnRemedy(cause) ? `: ${cause.hint}` : ''
   return new RpcError(mayHaveRun ? 'unknown' : 'refused', code, `${call}: ${reason}`, {

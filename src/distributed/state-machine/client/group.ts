@@ -4,7 +4,7 @@ import { need } from '../../store/client/arguments.ts'
 import { ReplicaGroup, type ReplicaGroupOptions } from '../../store/client/replica-group.ts'
 import type { StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
-import { machineGroupWording } from '../words.ts'
+import { machineGroupWording } from '../wording.ts'
 import { linkToMember } from './link.ts'
 
 /**

@@ -1,6 +1,7 @@
 /** Paces a listed member's attempts to found or join its group. */
+
+import type { Bootstrap } from './bootstrap.ts'
 import type { MemberEvents } from './events.ts'
-import type { Bootstrap } from './founding.ts'
 import type { MachineSupervisor } from './service.ts'
 
 /** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */

@@ -7,10 +7,10 @@ import type { ReplicatedKind } from '../../store/replication/replicated-state.ts
 import { identityOf } from '../backup/survivor.ts'
 import type { StateMachine } from '../definition.ts'
 import { MachineV1Client } from '../machine-types.ts'
-import { machineWording } from '../words.ts'
+import { machineWording } from '../wording.ts'
 import { AppliedMachine } from './applied.ts'
+import { joinRefusalOf } from './join-refusal.ts'
 import { entryText } from './marks.ts'
-import { joinRefusalOf } from './objection.ts'
 
 /** The time limit has a cost for each batch of entries, so a busy follower collects them for this long. */
 const APPLY_INTERVAL = milliseconds(10)

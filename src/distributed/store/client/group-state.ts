@@ -1,6 +1,6 @@
 /** Reads a leader's list of members for an operator: which member is meant, and why one has no vote yet. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { GroupWording } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-wording.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import type { MemberTold } from '../protocol/store-types.ts'

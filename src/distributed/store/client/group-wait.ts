@@ -1,6 +1,6 @@
 /** The wait of one operation on a store's members: it reports what it waits for, and ends. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { GroupWording } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-wording.ts'
 
 /** Time without progress after which an operation fails, in ms. A call that is under way then may still finish. */
 const TIMEOUT_MS = 30_000

@@ -2,7 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
-import { type GroupWording, STORE_GROUP } from '../protocol/group-words.ts'
+import { type GroupWording, STORE_GROUP } from '../protocol/group-wording.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -13,13 +13,13 @@ import {
   MemberWish,
 } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
-import { NOT_LEADER } from './away.ts'
 import { Effects } from './effects.ts'
 import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from './group-state.ts'
 import { GroupWait, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 import { inStoreWording, maybeDone, withCause } from './unanswered.ts'
+import { NOT_LEADER } from './unavailable.ts'
 
 export interface GroupOptions {
   /** Aborts an operation that takes too long. */

@@ -18,10 +18,10 @@ import {
   TXN_ID_BYTES,
 } from '../protocol/store-types.ts'
 import { stopIfAborted } from './abortable.ts'
-import { answered, NOT_LEADER } from './away.ts'
 import type { JointApi } from './joint-api.ts'
 import type { LeaderLink, MemberAddress } from './leader-link.ts'
 import { inStoreWording, withCause } from './unanswered.ts'
+import { answered, NOT_LEADER } from './unavailable.ts'
 
 /** Age at which an introduction is repeated, in ms. Its reply must name a decision that the store still remembers. */
 const INTRODUCED_MS = 5_000

@@ -8,7 +8,7 @@ import { type RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { MemberStage, type MembersTold, type StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi, GroupApiOf } from '../replication/group-api.ts'
-import { type MemberAddress, notMember, type ForeignStore } from './identity.ts'
+import { type ForeignStore, type MemberAddress, notMember } from './identity.ts'
 
 /** Least time after which an unanswered query is repeated on a new connection, in ms. */
 const REDIAL_MS = 250

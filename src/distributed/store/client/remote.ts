@@ -17,14 +17,14 @@ import type {
 } from '../protocol/store-types.ts'
 import { abortable, signalOf, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
-import { answered, isUnavailable } from './away.ts'
 import { StoreClient } from './client.ts'
-import { checkGivenAddresses } from './given-places.ts'
+import { checkGivenAddresses } from './given-addresses.ts'
 import { JointCalls } from './joint-calls.ts'
 import { LeaderLink } from './leader-link.ts'
 import { SentChanges } from './sent-changes.ts'
 import { ETCD_STORE, storeStatus } from './status.ts'
 import type { AskedFor } from './unanswered.ts'
+import { answered, isUnavailable } from './unavailable.ts'
 
 /** Options of {@link connectStore}. */
 export interface StoreConnectOptions {

@@ -1,7 +1,7 @@
 /** How a program founds the group of a store or a state machine, and changes its members. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { GroupWording } from '../protocol/group-words.ts'
+import type { GroupWording } from '../protocol/group-wording.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { abortable, type StoreCallOptions, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'

@@ -11,11 +11,19 @@ import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
-import { answered, isUnavailable, isUnavailableReply, isNotLeading, isOverLimit, isPermanent, NOT_LEADER } from './away.ts'
 import type { StoreClient } from './client.ts'
 import { gatheringWith, hitLocks, type Replies } from './gathered.ts'
 import type { LeaderLink } from './leader-link.ts'
 import { type AskedFor, inStoreWording, notDone, withCause } from './unanswered.ts'
+import {
+  answered,
+  isNotLeading,
+  isOverLimit,
+  isPermanent,
+  isUnavailable,
+  isUnavailableReply,
+  NOT_LEADER,
+} from './unavailable.ts'
 
 /** How long the store keeps the answers for an idle client. */
 const SESSION_MS = 60_000
@@ -213,13 +221,24 @@ export class SentChanges {
    * @throws the error of an attempt that may have taken effect, if there was one, since a later refusal does not rule
    * that out
    */
-  retryUntilAvailable<T>(action: Attempt<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
+  retryUntilAvailable<T>(
+    action: Attempt<T>,
+    asked: AskedFor = 'change',
+    mayRepeat = isTemporary,
+  ): Promise<T> {
     return this.resume(action, this.end, mayRepeat, null, this.link.moves, asked)
   }
 
   /** Like {@link retryUntilAvailable}, for read-only calls. */
   reads<T>(action: () => Promise<T>, waitMs = 0): Promise<T> {
-    return this.resume(action, after(this.end, milliseconds(waitMs)), isTemporary, null, this.link.moves, 'read')
+    return this.resume(
+      action,
+      after(this.end, milliseconds(waitMs)),
+      isTemporary,
+      null,
+      this.link.moves,
+      'read',
+    )
   }
 
   /** The deadline for a change that starts now. */

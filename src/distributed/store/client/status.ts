@@ -1,7 +1,7 @@
 /** The status that a store reports. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { StoreStatus, StoreV1Client } from '../protocol/store-types.ts'
-import { answered } from './away.ts'
+import { answered } from './unavailable.ts'
 
 /** The name in the status of a store that is kept in etcd. */
 export const ETCD_STORE = 'etcd'

@@ -1,7 +1,7 @@
 /** The errors of failed remote calls, in terms of keys and leases rather than RPC procedures. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { type GroupWording, STORE_GROUP } from '../protocol/group-words.ts'
+import { type GroupWording, STORE_GROUP } from '../protocol/group-wording.ts'
 import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { type LeaderlessReason, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
 

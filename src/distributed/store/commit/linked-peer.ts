@@ -4,9 +4,9 @@ import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { TooOld } from '../../../stack/base/too-old.ts'
-import { answered } from '../client/away.ts'
 import type { LeaderLink, MemberAddress } from '../client/leader-link.ts'
 import { isTemporary } from '../client/sent-changes.ts'
+import { answered } from '../client/unavailable.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import type {
   Decide,

@@ -4,10 +4,10 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { abortable, refuseIfAborted, type WithSignal } from '../client/abortable.ts'
-import { isUnavailable } from '../client/away.ts'
 import { changeOptions, type StoreChangeOptions } from '../client/call-options.ts'
 import { ATTEMPTS_MAX, type StoreClient } from '../client/client.ts'
 import type { Transaction } from '../client/transaction.ts'
+import { isUnavailable } from '../client/unavailable.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Change,

@@ -5,7 +5,7 @@
 
 import { pause, type TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { within } from '../../base/again.ts'
+import { within } from '../../base/serial-task.ts'
 import type { StoreApi } from '../client/client.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { Grant } from '../protocol/store-types.ts'

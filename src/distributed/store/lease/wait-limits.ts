@@ -4,7 +4,7 @@ import { pause, type TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { within } from '../../base/again.ts'
+import { within } from '../../base/serial-task.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 
 /** Interval between probes of a store whose answer is due, in ms. */

@@ -2,7 +2,7 @@
 
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { tooOldText, UPGRADE_HINT } from '../../../stack/base/too-old.ts'
-import { type GroupWording, STORE_GROUP } from './group-words.ts'
+import { type GroupWording, STORE_GROUP } from './group-wording.ts'
 
 /** A text of the shared replication takes the words for its group. */
 type Wording = string | ((wording: GroupWording) => string)

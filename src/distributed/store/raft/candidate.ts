@@ -1,8 +1,8 @@
 /** A member without a leader holds a pre-vote before the real one, so that terms do not rise in vain. */
 import { type Answer, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
 import { reached } from './quorum.ts'
+import type { RaftState } from './raft-state.ts'
 import { RaftKind } from './raft-types.ts'
-import type { RaftState } from './standing.ts'
 
 export class Candidate {
   readonly role = 'candidate'

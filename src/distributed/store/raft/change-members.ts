@@ -1,8 +1,8 @@
 /** Computes membership changes. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { MembersChange } from './core-types.ts'
+import { FORGOTTEN } from './raft-state.ts'
 import { MEMBERS, type Members, type Witness } from './raft-types.ts'
-import { FORGOTTEN } from './standing.ts'
 
 /**
  * Applies a membership change. If one voter is added or removed, the old and new majorities overlap. If several are,

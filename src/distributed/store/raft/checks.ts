@@ -6,8 +6,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
 import type { MembersAt, MembersChange, RaftLog, RaftOptions, RaftSettings } from './core-types.ts'
 import { MEMBERS_MARK } from './members.ts'
+import { FORGOTTEN } from './raft-state.ts'
 import { type Entry, RaftKind, type RaftMessage } from './raft-types.ts'
-import { FORGOTTEN } from './standing.ts'
 
 const LOG_NUMBERS = ['lastIndex', 'baseIndex', 'durableIndex', 'durableTerm'] as const
 const LOG_METHODS = ['termAt', 'append', 'truncate', 'keepVote', 'entries'] as const

@@ -35,6 +35,7 @@ import { Follower } from './follower.ts'
 import { Leader } from './leader.ts'
 import { loggedMembers } from './logged-members.ts'
 import { MemberHistory } from './members.ts'
+import { FORGOTTEN, RaftState } from './raft-state.ts'
 import {
   type Append,
   type AskVote,
@@ -43,7 +44,6 @@ import {
   RaftKind,
   type RaftMessage,
 } from './raft-types.ts'
-import { FORGOTTEN, RaftState } from './standing.ts'
 
 const INCARNATIONS = 0x7fff_ffff
 

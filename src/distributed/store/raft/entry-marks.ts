@@ -55,8 +55,12 @@ export class EntryMarks {
     const { watcher } = this.options.target
     if (watcher === null) return
     if (retainedCount < stored)
-      watcher.mark({ kind: 'entry', text: `discards ${spanOf(retainedCount + 1, stored)}, which no majority had` })
-    for (const [first, last] of this.spans(retainedCount, log.lastIndex)) watcher.mark(this.storedMark(first, last))
+      watcher.mark({
+        kind: 'entry',
+        text: `discards ${spanOf(retainedCount + 1, stored)}, which no majority had`,
+      })
+    for (const [first, last] of this.spans(retainedCount, log.lastIndex))
+      watcher.mark(this.storedMark(first, last))
     if (core.role !== 'leader') return
     for (const [first, last] of this.spans(committed, core.commitIndex))
       watcher.mark({ ...this.words('commits', first, last), because: [this.lastCopy(last)] })

@@ -2,8 +2,8 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { checkDurable } from './checks.ts'
 import { readMembers } from './members.ts'
+import { lastOfTerm, type RaftState } from './raft-state.ts'
 import { type Append, type Entry, RaftKind } from './raft-types.ts'
-import { lastOfTerm, type RaftState } from './standing.ts'
 
 export class Follower {
   readonly role = 'follower'

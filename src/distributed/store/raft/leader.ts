@@ -7,10 +7,10 @@ import { asOfEntry, changed, settled } from './change-members.ts'
 import type { MembersChange, ReadPoint } from './core-types.ts'
 import { mayVote, writeMembers } from './members.ts'
 import type { RaftPeer } from './peer.ts'
+import { hasVote, type RaftState } from './raft-state.ts'
 import { type Appended, type Entry, type Members, RaftKind } from './raft-types.ts'
 import { Replication } from './replication.ts'
 import { Rounds } from './rounds.ts'
-import { hasVote, type RaftState } from './standing.ts'
 import { WitnessTalk } from './witness.ts'
 
 /** Upper bound on the relative drift between two clocks. */

@@ -12,9 +12,9 @@ import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { HeldCalls } from './held-calls.ts'
-import { PersistentFault } from './lasting.ts'
 import { type Dialed, MemberLink } from './member-link.ts'
 import type { Others } from './member-log.ts'
+import { PersistentFault } from './persistent-fault.ts'
 import {
   type BatchReply,
   MEMBERS,

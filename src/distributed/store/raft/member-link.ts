@@ -7,8 +7,8 @@
  */
 import type { Clock, Instant } from '../../../stack/base/time.ts'
 import type { RpcClient } from '../../rpc/index.ts'
+import { AdaptiveTimeout, LARGE_BYTES, longestMsOf } from './adaptive-timeout.ts'
 import { HELD_MS } from './held-calls.ts'
-import { LARGE_BYTES, longestMsOf, AdaptiveTimeout } from './patience.ts'
 import { type BatchReply, type MessageBatch, RaftV1Client } from './raft-types.ts'
 
 export interface Dialed {

@@ -1,7 +1,7 @@
 /** A leader's state for another member, including the messages in flight to it. */
 import { MessageWindow } from './message-window.ts'
+import { hasVote } from './raft-state.ts'
 import type { Appended } from './raft-types.ts'
-import { hasVote } from './standing.ts'
 
 /**
  * - `probing`: one message at a time, until one matches the member's log

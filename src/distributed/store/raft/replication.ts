@@ -1,8 +1,8 @@
 /** Replicates a leader's entries to the other members, and tracks their progress. */
 import { RaftPeer } from './peer.ts'
 import { reached } from './quorum.ts'
+import { hasVote, lastOfTerm, type RaftState } from './raft-state.ts'
 import { type Append, ENTRIES, type Entry, type RaftBody, RaftKind } from './raft-types.ts'
-import { hasVote, lastOfTerm, type RaftState } from './standing.ts'
 
 /** Most bytes in one message, unless its first entry is larger. */
 const APPEND_BYTES = 256 * 1024

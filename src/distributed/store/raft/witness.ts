@@ -9,9 +9,9 @@
 import type { Instant } from '../../../stack/base/time.ts'
 import { type Answer, type Holding, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
 import { reached } from './quorum.ts'
+import type { RaftState } from './raft-state.ts'
 import type { Members, Witness } from './raft-types.ts'
 import type { Replication } from './replication.ts'
-import type { RaftState } from './standing.ts'
 
 /**
  * Silence after which a voter counts as missing, in election timeouts. Short enough to act before the others start an

@@ -4,7 +4,7 @@
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { RESET, isOfJournal, refuseIncomplete } from '../journal/files.ts'
+import { isOfJournal, RESET, refuseIncomplete } from '../journal/files.ts'
 import type { StateWording } from './replicated-state.ts'
 
 /** The first file that a journal creates. If it is the only file, a new one may start in the folder. */

@@ -22,7 +22,6 @@ import {
   type SnapshotChunk,
 } from '../raft/raft-types.ts'
 import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
-import { restartEmpty, idOf } from './begin-again.ts'
 import { reporterOf } from './events.ts'
 import type { MemberFacts } from './member-health.ts'
 import { NextLeader } from './next-leader.ts'
@@ -33,6 +32,7 @@ import type {
   RestoredState,
   StateOptions,
 } from './replicated-state.ts'
+import { idOf, restartEmpty } from './restart-empty.ts'
 import { SNAPSHOT_BYTES } from './snapshots.ts'
 
 export interface ReplicaSettings {
@@ -257,9 +257,13 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   async found(): Promise<void> {
     const { journal } = this.log
     if (!this.isWaiting || journal.lastIndex > 0)
-      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a ${this.kind.wording.noun} already`, {
-        hint: 'add other nodes to it; or remove its directory, if its data may be deleted',
-      })
+      throw new StackError(
+        'ERR_ALREADY',
+        `${this.self.name} belongs to a ${this.kind.wording.noun} already`,
+        {
+          hint: 'add other nodes to it; or remove its directory, if its data may be deleted',
+        },
+      )
     journal.append(
       TERM,
       writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.kind.level() }),

@@ -16,13 +16,13 @@ import { MemberSupervisor, type MemberSupervisorOptions } from '../replication/s
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { type CallerOf, guarded } from './guarded.ts'
-import { InternalAccess, type InternalAccessOptions, type Mac } from './insiders.ts'
+import { InternalAccess, type InternalAccessOptions, type Mac } from './internal-access.ts'
 import { ServedStore } from './served.ts'
 import type { CommitParts } from './service.ts'
 import { Store } from './store.ts'
 import { type OwnStoreOptions, storeKind } from './store-kind.ts'
 import { trialWrite } from './trial-write.ts'
-import { STORE_WORDING } from './words.ts'
+import { STORE_WORDING } from './wording.ts'
 
 /** Maximum concurrent calls of all clients. Most of them wait for the disk. */
 const CALLS_MAX = 65_536

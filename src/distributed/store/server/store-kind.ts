@@ -6,7 +6,7 @@ import { LoggedPeople } from './logged-people.ts'
 import { describeCommand } from './marks.ts'
 import { clusterIn, membersIn, restore } from './restored.ts'
 import { Store, type StoreOptions } from './store.ts'
-import { STORE_WORDING } from './words.ts'
+import { STORE_WORDING } from './wording.ts'
 
 export type OwnStoreOptions = Omit<StoreOptions, keyof StateOptions>
 

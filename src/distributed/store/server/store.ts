@@ -19,7 +19,7 @@
  * is proposed as a command. A new leader does not know the last renewals, so it gives each lease its full time again.
  *
  * Keys of a prepared transaction over several stores are locked, and changes to them wait (`lock-waits.ts`).
- * `upkeep.ts` compacts the history, and `Snapshots` saves it. Opening reads the last snapshot and applies the log after it.
+ * `compactor.ts` compacts the history, and `Snapshots` saves it. Opening reads the last snapshot and applies the log after it.
  * If the journal fails, pending changes have an unknown outcome: the store ends, and its owner opens it again.
  */
 import { StackError } from '../../../stack/base/errors.ts'
@@ -65,6 +65,7 @@ import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
 import { savedParts } from '../state/saved.ts'
 import type { Applied, StoreState } from '../state/state.ts'
 import { applyEntry, Commands } from './commands.ts'
+import { Compactor, type CompactorOptions } from './compactor.ts'
 import { JointTxns } from './joint-txns.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { LeasesById } from './leases-by-id.ts'
@@ -73,7 +74,6 @@ import type { LoggedPeople } from './logged-people.ts'
 import { type ChangesCursor, changesFrom } from './reported-changes.ts'
 import { reportedKeys } from './reported-keys.ts'
 import { type Restored, restore } from './restored.ts'
-import { Compactor, type CompactorOptions } from './upkeep.ts'
 import { type Watch, Watches } from './watches.ts'
 
 export interface StoreOptions extends StateOptions, CompactorOptions {

@@ -6,7 +6,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile, DiskLock } from '../../../stack/machine/disk.ts'
 import { readIfExists } from '../../base/whole-file.ts'
-import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, lineBefore, intactLength } from './entry.ts'
+import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, intactLength, lineBefore } from './entry.ts'
 
 /** Ignores one kind of error. */
 const unless =

@@ -13,12 +13,12 @@ import {
   chainId,
   entryHash,
   firstEntryOf,
+  intactLength,
   linesIn,
   type ParsedEntry,
   PROOFS,
   parseEntry,
   ROTATED,
-  intactLength,
 } from './entry.ts'
 import { revokedFromMs } from './revoked.ts'
 

@@ -4,7 +4,7 @@
  * writes by a former holder are harmless.
  */
 
-import { within } from '../../../distributed/base/again.ts'
+import { within } from '../../../distributed/base/serial-task.ts'
 import type { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import { Standby } from '../../../distributed/serving/standby.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'

@@ -11,7 +11,7 @@
 
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { lazyStore, noStore, storeAt } from '../../../distributed/store/client/late-store.ts'
+import { lazyStore, noStore, storeAt } from '../../../distributed/store/client/lazy-store.ts'
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/base/packet-balancer.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
 import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'

@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../distributed/rpc/stub-types.ts'
-import { isUnavailable } from '../../../distributed/store/client/away.ts'
+import { isUnavailable } from '../../../distributed/store/client/unavailable.ts'
 import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'

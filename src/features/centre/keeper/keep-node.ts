@@ -30,7 +30,7 @@ import { withholdDescriptors } from '../../../stack/host/process/inherited-descr
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
 import { imagesFolder, incarnationOf, NodeSupervisor, type RunControl } from '../managed/keeper.ts'
-import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './keeper-messages.ts'
+import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './supervisor-messages.ts'
 import { unpackPutnext } from './unpack-putnext.ts'
 
 /** Shortest time that a child gets to start its node, in ms. Loading code on a busy machine delays heartbeats. */

@@ -78,7 +78,7 @@ export const centreInLab: LabHooks<LabWithCentre> = {
       const centre = v.parse(centreSchema, node.centre)
       return { centre: { ...centre, directory: centre.directory ?? folder(`${node.name}.images`) } }
     },
-    load: async () => (await import('../managed/kept-node.ts')).SupervisedNode,
+    load: async () => (await import('../managed/supervised-node.ts')).SupervisedNode,
   },
 }
 

@@ -8,7 +8,7 @@
  * an upgraded member that cannot reach it rolls back after `takeBackMs` plus `leaseMs`.
  */
 
-import { SerialTask } from '../../../distributed/base/again.ts'
+import { SerialTask } from '../../../distributed/base/serial-task.ts'
 import type { StoreServer } from '../../../distributed/store/server/server.ts'
 import type { StartContext } from '../../../node/steps.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'

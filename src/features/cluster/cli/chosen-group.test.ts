@@ -1,6 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { machineGroupWording } from '../../../distributed/state-machine/words.ts'
+import { machineGroupWording } from '../../../distributed/state-machine/wording.ts'
 import { maybeDone } from '../../../distributed/store/client/unanswered.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import { groupAmong } from './chosen-group.ts'

@@ -2,8 +2,8 @@
 
 import { MachineV1Client, machineV1Procedures } from '../../../distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../../distributed/state-machine/port.ts'
-import { machineGroupWording } from '../../../distributed/state-machine/words.ts'
-import { type GroupWording, STORE_GROUP } from '../../../distributed/store/protocol/group-words.ts'
+import { machineGroupWording } from '../../../distributed/state-machine/wording.ts'
+import { type GroupWording, STORE_GROUP } from '../../../distributed/store/protocol/group-wording.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'

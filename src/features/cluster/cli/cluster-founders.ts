@@ -1,6 +1,6 @@
 /** Checks whether nodes can share a store. */
 
-import { STORE_GROUP } from '../../../distributed/store/protocol/group-words.ts'
+import { STORE_GROUP } from '../../../distributed/store/protocol/group-wording.ts'
 import { MemberStage, type MembersTold } from '../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 

@@ -1,7 +1,7 @@
 /** A MapReduce job in a simulated lab. Master and workers are the real ones; only their files are in memory. */
 
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { lazyStore } from '../../../distributed/store/client/late-store.ts'
+import { lazyStore } from '../../../distributed/store/client/lazy-store.ts'
 import { Player, type Plays, runSimProgram } from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'

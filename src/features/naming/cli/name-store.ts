@@ -1,7 +1,7 @@
 /** Connects to the store that holds a node's names, through the node's own stack. */
 
-import { isUnavailable } from '../../../distributed/store/client/away.ts'
 import { StoreClient } from '../../../distributed/store/client/client.ts'
+import { isUnavailable } from '../../../distributed/store/client/unavailable.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'

@@ -1,6 +1,6 @@
 /** Services by name: a registered instance can be found by all other programs as long as it lives. */
 
-import { within } from '../../../distributed/base/again.ts'
+import { within } from '../../../distributed/base/serial-task.ts'
 import { checkOptions, need } from '../../../distributed/store/client/arguments.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'

@@ -7,7 +7,7 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../../tools/cli/exit-code
 import type { Output } from '../../../tools/cli/output.ts'
 import { copyAllFiles } from '../client/copy-several.ts'
 import type { CopyPlace, CopyProgress } from '../client/index.ts'
-import { isNfsUrl } from '../client/place.ts'
+import { isNfsUrl } from '../client/nfs-url.ts'
 import { FileServers } from './fs-server.ts'
 
 /**

@@ -3,7 +3,7 @@ import { backoff, pause } from '../../../stack/base/delay.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { isUnavailable, UnknownChange } from './failure.ts'
-import type { QueuedChange, QueuedChanges } from './kept-changes.ts'
+import type { QueuedChange, QueuedChanges } from './queued-changes.ts'
 
 /** Pause between attempts, in ms. It grows while the server refuses. */
 const RETRY_MS = 1_000

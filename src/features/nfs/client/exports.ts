@@ -5,7 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { Mountstat3 } from '../service/protocol/mount3-types.ts'
 import { fromWireName, toWireName } from '../service/protocol/names.ts'
 import { FilesError, isStatus } from './failure.ts'
-import { pathNames } from './place.ts'
+import { pathNames } from './nfs-url.ts'
 import type { ServerLink } from './server-link.ts'
 import { Volume } from './volume.ts'
 
@@ -134,8 +134,7 @@ function bestOf(exports: readonly string[], names: readonly string[]): string | 
   let max = -1
   for (const path of exports) {
     const own = pathNames(path)
-    if (own.length <= max || own.length > names.length || own.some((name, at) => name !== names[at]))
-      continue
+    if (own.length <= max || own.length > names.length || own.some((name, at) => name !== names[at])) continue
     best = path
     max = own.length
   }

@@ -11,7 +11,7 @@ import { type Fattr3, Ftype3, Nfsstat3 } from '../service/protocol/nfs3-types.ts
 import { type ExportInfo, Exports } from './exports.ts'
 import { FilesError, isStatus, withChange } from './failure.ts'
 import { type FileStat, fileVersion, isUnwritten, statOf } from './file-stat.ts'
-import { type FilesPlace, readPlace } from './place.ts'
+import { type FilesPlace, readPlace } from './nfs-url.ts'
 import { readViews } from './reading.ts'
 import { removeDirectory } from './removing.ts'
 import { type FileSource, replaceFile } from './replacing.ts'

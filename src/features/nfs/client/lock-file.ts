@@ -1,6 +1,6 @@
 /** Locks a file on a Putnext file server, whichever NFS client the program writes with. */
 
-import { within } from '../../../distributed/base/again.ts'
+import { within } from '../../../distributed/base/serial-task.ts'
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import type { Lease, LeaseTime } from '../../../distributed/store/lease/lease.ts'

@@ -191,7 +191,9 @@ async function cleanUp(
   more: number,
   runtime: Runtime,
 ): Promise<'removed' | 'absent' | 'left'> {
-  const answer = await volume.nfs.remove({ object: { dir, name } }, { timeoutMs: CLEANUP_MS }).catch(() => null)
+  const answer = await volume.nfs
+    .remove({ object: { dir, name } }, { timeoutMs: CLEANUP_MS })
+    .catch(() => null)
   if (answer?.status !== Nfsstat3.NFS3ERR_NOENT)
     return answer?.status === Nfsstat3.NFS3_OK ? 'removed' : 'left'
   if (more === 0) return 'absent'

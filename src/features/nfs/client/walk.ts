@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { alike, isVague } from '../service/protocol/names.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../service/protocol/nfs3-types.ts'
 import { FilesError, isStatus } from './failure.ts'
-import { pathNames } from './place.ts'
+import { pathNames } from './nfs-url.ts'
 import type { FoundFile, Listed, Volume } from './volume.ts'
 
 /** Maximum symbolic links followed in one path, as on Linux. */

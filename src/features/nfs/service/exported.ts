@@ -19,7 +19,7 @@ import { callerIdentity, canActAsOthers, type Squash } from './caller.ts'
 import { isKeySecret, KEY_FILE, keyIn } from './export-key.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { exportIdOf, HandleMaker, nameHint } from './handle.ts'
-import { ThreadChoice } from './spot.ts'
+import { ThreadChoice } from './thread-choice.ts'
 import { Tree } from './tree.ts'
 
 /** The options of an export in a node file. */

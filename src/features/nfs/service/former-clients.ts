@@ -17,7 +17,7 @@ import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { CLIENTS, storedClientsXdr } from './clients-types.ts'
-import { RECORD_BYTES_MAX } from './procedures/looking.ts'
+import { RECORD_BYTES_MAX } from './procedures/queries.ts'
 
 /** Timeout for a client's response, in ms; enough for a slow link. */
 const TIMEOUT_MS = 3_000

@@ -14,13 +14,13 @@ import {
   OWN_IDENTITY,
 } from '../../../stack/host/file/calls.ts'
 import { NfsFailure } from './failure.ts'
-import { procPath, PATH_FLAGS, READING, statsOf } from './file/host-files.ts'
+import { PATH_FLAGS, procPath, READING, statsOf } from './file/host-files.ts'
 import { Mount } from './file/key.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { fitsInHandle, type HandleParts } from './handle.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { KNOWN_MAX, Search } from './search.ts'
-import { ThreadChoice } from './spot.ts'
+import { ThreadChoice } from './thread-choice.ts'
 
 /** Depth at which a chain of remembered names is treated as a cycle. */
 const DEPTH_MAX = 4_096
@@ -98,7 +98,11 @@ export class Tree {
   /** Opens a name of a directory. `..` of the root is the root. @throws as open(2) */
   async lookUp(directory: OpenFile, name: string, user: Identity = OWN_IDENTITY): Promise<OpenFile> {
     const own = name === '..' && directory.key === this.root.key ? '.' : name
-    return this.adopt(directory, own, await this.lookups.make(fileCalls.open(user, directory.fd, own, PATH_FLAGS)))
+    return this.adopt(
+      directory,
+      own,
+      await this.lookups.make(fileCalls.open(user, directory.fd, own, PATH_FLAGS)),
+    )
   }
 
   /** @param fd - consumed; the open file for `name` in `directory` */
@@ -137,7 +141,12 @@ export class Tree {
     let fd = fileCalls.open(OWN_IDENTITY, this.root.fd, '', O_PATH).now()
     for (let at = 0; at < names.length; at += NAMES_AT_ONCE) {
       const from = fd
-      const open = fileCalls.open(OWN_IDENTITY, from, names.slice(at, at + NAMES_AT_ONCE).join('/'), PATH_FLAGS)
+      const open = fileCalls.open(
+        OWN_IDENTITY,
+        from,
+        names.slice(at, at + NAMES_AT_ONCE).join('/'),
+        PATH_FLAGS,
+      )
       const next = await this.lookups
         .make(open)
         .catch(nullIf('ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES'))

@@ -1,13 +1,13 @@
 /** Bit rot on a disk, in data that is not read until a node restarts. */
 
 import { posix } from 'node:path'
-import { takeIntact } from '../../../distributed/store/journal/anew.ts'
 import { isOfJournal, MARK } from '../../../distributed/store/journal/files.ts'
 import { readHeader } from '../../../distributed/store/journal/header.ts'
 import { markIn } from '../../../distributed/store/journal/mark.ts'
+import { takeIntact } from '../../../distributed/store/journal/reset.ts'
 import { scanRecords } from '../../../distributed/store/journal/scan.ts'
 import type { Members } from '../../../distributed/store/raft/raft-types.ts'
-import { MembersFound } from '../../../distributed/store/replication/begin-again.ts'
+import { MembersFound } from '../../../distributed/store/replication/restart-empty.ts'
 import { membersIn } from '../../../distributed/store/server/restored.ts'
 import type { StoredFile, StoredFiles } from '../../../lab/player/stage.ts'
 import type { Random } from '../../../stack/base/prng.ts'

@@ -9,7 +9,7 @@ import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { TcpConnection } from '../../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../../stack/socket/tcp/listener.ts'
 import { sealedListeners } from '../../../../stack/transport/gate.ts'
-import type { BackendTargets } from './places.ts'
+import type { BackendTargets } from './backend-targets.ts'
 
 /** Maximum client connections per farm. */
 export const SESSIONS_MAX = 16_384

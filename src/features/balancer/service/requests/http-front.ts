@@ -1,8 +1,8 @@
 /** A farm that balances HTTP/1 requests across its backends. */
 import type { SocketHost } from '../../../../stack/socket/host.ts'
+import { BackendTargets } from './backend-targets.ts'
 import { Front, type FrontOptions } from './front.ts'
 import { type HttpFarm, HttpSession } from './http-session.ts'
-import { BackendTargets } from './places.ts'
 import type { RequestFront } from './request-front.ts'
 import { Upstreams } from './upstream.ts'
 

@@ -23,7 +23,7 @@ import {
   withFraming,
 } from '../../../../node/services/http1/http-head.ts'
 import { OUTSIDE_FIELD } from '../../../../stack/socket/forwarded.ts'
-import type { BackendTarget } from './places.ts'
+import type { BackendTarget } from './backend-targets.ts'
 
 /** Most bytes of a body that are kept so that it can be resent. */
 const HELD_BYTES_MAX = 64 * 1024

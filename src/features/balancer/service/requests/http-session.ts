@@ -12,12 +12,12 @@ import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
 import type { ConnectionEnd } from '../../../../stack/transport/ends.ts'
+import type { BackendTarget, BackendTargets } from './backend-targets.ts'
 import { HttpRequest } from './http-request.ts'
 import { responseTo } from './http-response.ts'
 import { clientsFrame, HTTP2_HEAD, missingOfOpening } from './http2-opening.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
-import type { BackendTarget, BackendTargets } from './places.ts'
 import type { Upstream, Upstreams, UpstreamUser } from './upstream.ts'
 
 /** Maximum number of backends tried for one request. */

@@ -1,5 +1,5 @@
 /** A farm's interface to the part that balances its requests. */
-import type { BackendTargets } from './places.ts'
+import type { BackendTargets } from './backend-targets.ts'
 
 export interface RequestFront {
   readonly targets: BackendTargets

@@ -30,7 +30,7 @@ import { CLIENTS_PROGRAM, CLIENTS_TEXT_MAX } from '../../../../stack/socket/forw
 import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../../stack/streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../../../stack/streams/mblk/mblk.ts'
-import type { BackendTarget } from './places.ts'
+import type { BackendTarget } from './backend-targets.ts'
 
 /** A call that was sent to a backend, or is about to be. */
 export interface ForwardedCall {

@@ -5,7 +5,7 @@ import type { SocketEnds } from '../../../../stack/socket/forwarded.ts'
 import { forOtherSystems, type SocketHost } from '../../../../stack/socket/host.ts'
 import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
-import { type BackendTarget, backendPort } from './places.ts'
+import { type BackendTarget, backendPort } from './backend-targets.ts'
 import { type ForwardedCall, freeRecord } from './rpc-calls.ts'
 
 export class RpcUpstream {

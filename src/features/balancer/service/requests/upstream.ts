@@ -7,9 +7,9 @@ import { sealOrAbort } from '../../../../stack/socket/trusted.ts'
 import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { FORWARDED_PROTOCOL, type Seal } from '../../../../stack/transport/trust.ts'
+import { type BackendTarget, backendPort } from './backend-targets.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
-import { type BackendTarget, backendPort } from './places.ts'
 
 /** Most idle connections to one backend. */
 const IDLE_MAX = 64

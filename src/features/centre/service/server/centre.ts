@@ -97,7 +97,9 @@ export class Centre implements RunningService {
     )
     try {
       if (centre.hasTrust)
-        centre.signedRequester = (await import('./signed-askers.ts')).signedRequesters(context.host.runtime)
+        centre.signedRequester = (await import('./signed-requesters.ts')).signedRequesters(
+          context.host.runtime,
+        )
       await centre.listen(options.port, stackAddressOf(options))
     } catch (error) {
       await centre.close()

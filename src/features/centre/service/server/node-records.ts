@@ -1,6 +1,6 @@
 /** The records of known nodes in the store, from which the next centre knows what each node runs. */
 
-import { SerialTask } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Operation } from '../../../../distributed/store/protocol/store-types.ts'

@@ -1,7 +1,7 @@
 /** The commands `centre.status`, `centre.nodes` and `centre.forget`. */
 
 import * as v from 'valibot'
-import { within } from '../../../../distributed/base/again.ts'
+import { within } from '../../../../distributed/base/serial-task.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { byName } from '../../../../node/services/options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'

@@ -1,8 +1,8 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
 
-import { SerialTask, within } from '../../../../distributed/base/again.ts'
-import { isUnavailable } from '../../../../distributed/store/client/away.ts'
+import { SerialTask, within } from '../../../../distributed/base/serial-task.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import type { Lease } from '../../../../distributed/store/lease/lease.ts'
 import { Leases } from '../../../../distributed/store/lease/leases.ts'
 import { leaseMarkName } from '../../../../distributed/store/lease/marks.ts'

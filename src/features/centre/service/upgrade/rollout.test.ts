@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../../stack/base/prng.ts'
 import type { Release } from '../protocol/messages.ts'
 import { judgeRates } from './error-rates.ts'
-import { rollBack, Rollout } from './rollout.ts'
+import { Rollout, rollBack } from './rollout.ts'
 import { isOver, namesIn, type PackageUser, sumOf, type Upgrade } from './upgrade.ts'
 
 const release = (digest: string): Release => ({

@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'

@@ -169,7 +169,11 @@ export class JobFiles {
   }
 }
 
-async function withFile<T>(path: string, flags: string, action: (file: FileHandle) => Promise<T>): Promise<T> {
+async function withFile<T>(
+  path: string,
+  flags: string,
+  action: (file: FileHandle) => Promise<T>,
+): Promise<T> {
   const file = await open(path, flags, 0o600).catch(refused)
   try {
     return await action(file).catch(refused)

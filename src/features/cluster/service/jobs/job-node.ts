@@ -4,7 +4,7 @@
  * changed that state first.
  */
 
-import { within } from '../../../../distributed/base/again.ts'
+import { within } from '../../../../distributed/base/serial-task.ts'
 import { Mirror } from '../../../../distributed/cluster/mirror.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { delay } from '../../../../stack/base/delay.ts'

@@ -3,7 +3,7 @@
  * all versions understand. It still serves its files and output.
  */
 
-import { SerialTask } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import { OperationKind } from '../../../../distributed/store/protocol/store-types.ts'

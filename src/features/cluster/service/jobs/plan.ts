@@ -120,7 +120,9 @@ function schedule(
   )
   // A node that fails a task is always free, so wait for the others, unless they are too few.
   const trusted = eligible.filter(({ name }) => !isAvoided(pasts, name))
-  const free = (trusted.length >= waiting.length ? trusted : eligible).filter(capacity => fits(capacity, order))
+  const free = (trusted.length >= waiting.length ? trusted : eligible).filter(capacity =>
+    fits(capacity, order),
+  )
   if (free.length < waiting.length) return null
   free.sort((a, b) => b.cpus - a.cpus || (a.name < b.name ? -1 : 1))
   let placed = job

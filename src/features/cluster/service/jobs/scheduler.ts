@@ -1,6 +1,6 @@
 /** Writes the decisions of `plan` to the store. The first member that accepts jobs does this, master or not. */
 
-import { SerialTask } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../../../distributed/cluster/steps.ts'
 import {

@@ -1,6 +1,6 @@
 /** A node that accepts jobs: answers authorized clients, and runs its share of the jobs. */
 
-import { within } from '../../../../distributed/base/again.ts'
+import { within } from '../../../../distributed/base/serial-task.ts'
 import type { Member } from '../../../../distributed/cluster/member.ts'
 import { RpcServer, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import { peerAddress } from '../../../../distributed/rpc/peer-address.ts'

@@ -1,6 +1,6 @@
 /** Runs the tasks that are assigned to this node, and reports how they ended. */
 
-import { SerialTask } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import type { Piece } from '../../../../distributed/cluster/piece.ts'
 import { delay, untilAnswered } from '../../../../stack/base/delay.ts'
 import { hasJobEnded, holds, shortened, type TaskEnd } from './job.ts'

@@ -1,12 +1,12 @@
 /** Runs tasks for job masters, and serves the output of its map tasks. */
 
-import { SerialTask } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import type { Member } from '../../../../distributed/cluster/member.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
-import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { draftOf, draftPart, sourcesKey, specKey } from './job/job-keys.ts'

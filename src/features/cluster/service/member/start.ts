@@ -1,7 +1,7 @@
 /** Makes a node a member of its cluster. */
 
 import { Member } from '../../../../distributed/cluster/member.ts'
-import { TTL_HEARTBEATS } from '../../../../distributed/cluster/seat.ts'
+import { TTL_HEARTBEATS } from '../../../../distributed/cluster/member-session.ts'
 import type { StoreLocation } from '../../../../distributed/serving/cluster-options.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { ServiceContext } from '../../../../node/services/declaration.ts'

@@ -4,7 +4,7 @@
  * the complete state.
  */
 
-import { SerialTask, within } from '../../../../distributed/base/again.ts'
+import { SerialTask, within } from '../../../../distributed/base/serial-task.ts'
 import { Mirror } from '../../../../distributed/cluster/mirror.ts'
 import {
   doIf,
@@ -30,7 +30,7 @@ import { after, type Instant, milliseconds } from '../../../../stack/base/time.t
 import { checkLabel, checkServiceName } from '../../../naming/service/instance.ts'
 import { TTL_MS } from '../../../naming/service/limits.ts'
 import { dutyOf, ServiceBoard } from './board.ts'
-import { FailoverLimit } from './giving-way.ts'
+import { FailoverLimit } from './failover-limit.ts'
 import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
 import type { State } from './moving-types.ts'
 import type { ServiceModule } from './service.ts'
@@ -148,7 +148,10 @@ export class HostedService {
           ? this.context.onEvent('info', 'service.healthy', `${placement.name} has no problem here any more`)
           : this.context.onEvent('warn', 'service.unhealthy', `${placement.name}: ${problem}`),
       onCheck: () => {
-        this.failoverLimit.checked(this.instance !== null && this.watch.problem === null, this.time.clock.now())
+        this.failoverLimit.checked(
+          this.instance !== null && this.watch.problem === null,
+          this.time.clock.now(),
+        )
         if (this.unfitness !== '' || this.trouble !== '') this.task.now()
       },
     })

@@ -1,6 +1,6 @@
 /** One instance of a service on a node: starts from its predecessor's state, and saves state for its successor. */
 
-import { within } from '../../../../distributed/base/again.ts'
+import { within } from '../../../../distributed/base/serial-task.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { SavedSession } from '../../../../distributed/rpc/server/saved-sessions.ts'
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'

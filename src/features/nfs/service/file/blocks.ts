@@ -9,7 +9,7 @@ import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { NfsFailure } from '../failure.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
-import type { ThreadChoice } from '../spot.ts'
+import type { ThreadChoice } from '../thread-choice.ts'
 
 /** Bytes of a file in one block: whole pages, which the kernel copies fastest. */
 const CHUNK_BYTES = 64 * 1024

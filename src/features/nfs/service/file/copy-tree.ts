@@ -9,7 +9,7 @@ import { type BigIntStats, constants, openSync } from 'node:fs'
 import { copyFile, link, lstat, mkdir, readdir, symlink, unlink } from 'node:fs/promises'
 import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import { copySparse } from './copy-sparse.ts'
-import { procPath, PATH_FLAGS, statsOf, syncPathDescriptor, withFile } from './host-files.ts'
+import { PATH_FLAGS, procPath, statsOf, syncPathDescriptor, withFile } from './host-files.ts'
 
 /** Maximum attempts to copy a file that changes during the copy. */
 const TRIES = 3

@@ -9,7 +9,7 @@ import type * as nfs from '../protocol/nfs3-types.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
 import { attributesIn, type CallTarget, type NfsSite } from '../site.ts'
 import { cookieAt, DirectoryNames, type Named } from './directory-names.ts'
-import { transferBytesOf } from './looking.ts'
+import { transferBytesOf } from './queries.ts'
 
 /** Maximum files opened in one turn of the event loop. */
 const CONCURRENT_OPENS = 32
@@ -39,7 +39,9 @@ export class Listings {
       const reply = await this.part(directory, args.cookie, fits, more)
       return { dirAttributes: directory.attributes(), cookieverf: VERIFIER, reply }
     }
-    return this.site.result(args.dir, context, action, directory => ({ dirAttributes: attributesIn(directory) }))
+    return this.site.result(args.dir, context, action, directory => ({
+      dirAttributes: attributesIn(directory),
+    }))
   }
 
   /**

@@ -19,7 +19,7 @@ import {
 import { toWireName } from '../protocol/names.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
 import { CallTarget, type NfsSite } from '../site.ts'
-import { targetOf } from './looking.ts'
+import { targetOf } from './queries.ts'
 
 /** Maximum mounts remembered. Beyond it, the oldest are forgotten. */
 const MOUNTS_MAX = 1_024

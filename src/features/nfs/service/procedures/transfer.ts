@@ -11,7 +11,7 @@ import { ReadAhead } from '../file/read-ahead.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Nfsstat3, StableHow } from '../protocol/nfs3-types.ts'
 import { attributesIn, type NfsSite, wccOf } from '../site.ts'
-import { transferBytesOf } from './looking.ts'
+import { transferBytesOf } from './queries.ts'
 
 export class NfsTransfer {
   /** The read-ahead cache. Clear it periodically, and on close. */

@@ -6,9 +6,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
 import { asTooOld } from '../../../../distributed/rpc/unknown-procedure.ts'
-import { isUnavailable, isNotLeading } from '../../../../distributed/store/client/away.ts'
 import type { LeaderCaller } from '../../../../distributed/store/client/group.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
+import { isNotLeading, isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import {
   type Change,
   type MemberTold,
@@ -24,10 +24,10 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { TooOld } from '../../../../stack/base/too-old.ts'
 import type { CommandHost } from '../../../../tools/cli/command-host.ts'
 import { chooseAmong, STAGGER_MS } from './given-addresses.ts'
+import { leaderCaller } from './leader-caller.ts'
 import { CALL_MS, type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
 import { Misdirected, OwnStore } from './own-store.ts'
 import { type StoreAddress, throughKernel } from './store-address.ts'
-import { leaderCaller } from './way-to-leader.ts'
 
 /** Timeout in ms of a watch call. Longer than the time for which the store holds a watch open. */
 const WATCH_MS = 45_000

@@ -1,8 +1,8 @@
 /** Lets a command that follows a store wait for an election or a restart, and say that it does. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
-import { answered, isUnavailable } from '../../../../distributed/store/client/away.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
+import { answered, isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { storeV1Procedures } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -32,7 +32,8 @@ export function patiently(caller: RpcCaller, { out, signal }: StoreFollower, awa
           hasAnswered = true
           return answer
         } catch (error) {
-          if (signal.aborted || !isUnavailable(error) || !(hasAnswered || error instanceof StoreRefusal)) throw error
+          if (signal.aborted || !isUnavailable(error) || !(hasAnswered || error instanceof StoreRefusal))
+            throw error
           const { code, message } = notDone(error) as StackError
           const seconds = awayMs / 1_000
           if (since === null)

@@ -167,7 +167,9 @@ const onLan = ({ namespace }: PeerSite, address: string, router = NEAR_ROUTER): 
 export function segmentMembersArm(site: BenchSite): Arm {
   const segment = new Segment(site, 'segment')
   const names = ['one', 'two', 'three']
-  const members = names.map((name, i) => segment.member(i, onLan(segment.siteOf(name), SEGMENT_ADDRESSES[i]!)))
+  const members = names.map((name, i) =>
+    segment.member(i, onLan(segment.siteOf(name), SEGMENT_ADDRESSES[i]!)),
+  )
   return armOf('segment', 'on an Ethernet segment', members, segment.caller(), SEGMENT_ADDRESSES)
 }
 

@@ -1,7 +1,7 @@
 /** `putnext kv init`: initializes a store on a dedicated disk. */
 import { statSync } from 'node:fs'
 import { allowBootstrap } from '../../../../distributed/store/replication/bootstrap.ts'
-import { STORE_WORDING } from '../../../../distributed/store/server/words.ts'
+import { STORE_WORDING } from '../../../../distributed/store/server/wording.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'

@@ -1,6 +1,7 @@
 /** `putnext lease run` and `fs lock`: a program that runs while its lease lasts. */
-import { isUnavailable } from '../../../../distributed/store/client/away.ts'
+
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import type { Lease, LeaseTime } from '../../../../distributed/store/lease/lease.ts'
 import { type LeaseOptions, Leases, TTL_MS } from '../../../../distributed/store/lease/leases.ts'
 import type { GrantRequest } from '../../../../distributed/store/protocol/store-types.ts'

@@ -5,9 +5,9 @@ import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { abortable, type WithSignal } from '../../../../distributed/store/client/abortable.ts'
 import { checkOptions } from '../../../../distributed/store/client/arguments.ts'
-import { isUnavailable } from '../../../../distributed/store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../../../distributed/store/client/client.ts'
 import { ETCD_STORE } from '../../../../distributed/store/client/status.ts'
+import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import { requesterOf } from '../../../../distributed/store/protocol/queue.ts'
 import {
   type RefusalReason,

@@ -1,5 +1,5 @@
 /** The health of a store that is kept in etcd: etcd has answered a read lately. */
-import { SerialTask } from '../../../../distributed/base/again.ts'
+import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import type { TimeSource } from '../../../../stack/base/delay.ts'
 
 /** Pause between two reads, in ms. A read itself outlasts an election of etcd. */

@@ -91,7 +91,9 @@ export class EtcdLeases {
     const { leases: all } = await this.link.call(leaseMethods.leases, {})
     const leases: LeaseTold[] = []
     for (let at = 0; at < all.length && leases.length < LEASES_TOLD; at += CONCURRENT_QUERIES) {
-      const some = await Promise.all(all.slice(at, at + CONCURRENT_QUERIES).map(({ id }) => this.timeToLive(id)))
+      const some = await Promise.all(
+        all.slice(at, at + CONCURRENT_QUERIES).map(({ id }) => this.timeToLive(id)),
+      )
       leases.push(...some.filter(({ keyCount }) => keyCount > 0).slice(0, LEASES_TOLD - leases.length))
     }
     return { leases, others: all.length - leases.length }

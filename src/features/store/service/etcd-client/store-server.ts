@@ -5,7 +5,7 @@
  * without effect, can take a revision.
  */
 
-import { within } from '../../../../distributed/base/again.ts'
+import { within } from '../../../../distributed/base/serial-task.ts'
 import { RpcServer, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { CENTRE_MARK, hasCentreKeys } from '../../../../distributed/store/people/centre-keys.ts'
@@ -201,7 +201,10 @@ class EtcdStoreService implements StoreV1Service {
 
   async revoke(lease: bigint, context: RpcContext): Promise<string> {
     const refusal = await this.centreRefusal(context)
-    if (refusal === UNAVAILABLE || (refusal !== '' && mayHaveCentreKeys(await this.api.leases.timeToLive(lease))))
+    if (
+      refusal === UNAVAILABLE ||
+      (refusal !== '' && mayHaveCentreKeys(await this.api.leases.timeToLive(lease)))
+    )
       return refusal
     return unlessUnavailable(this.api.revoke(lease), UNAVAILABLE)
   }

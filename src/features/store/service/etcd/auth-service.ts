@@ -15,7 +15,7 @@ import {
   type PeopleChange,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import { PasswordVerifier } from '../../../trust/service/people/password-desk.ts'
+import { PasswordVerifier } from '../../../trust/service/people/password-verifier.ts'
 import { headerOf } from './answers.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'

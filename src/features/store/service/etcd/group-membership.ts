@@ -10,8 +10,8 @@ import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdMember, EtcdMembership } from './etcd-store.ts'
-import type { LeaderForwarder } from './leader-way.ts'
-import { NewMemberProbe } from './newcomer.ts'
+import type { LeaderForwarder } from './leader-forwarder.ts'
+import { NewMemberProbe } from './new-member-probe.ts'
 
 /** Timeout in ms; shorter than etcdctl's. */
 const TIMEOUT_MS = 4_000

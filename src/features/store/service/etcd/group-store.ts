@@ -21,7 +21,7 @@ import { CatchingUp } from './catching-up.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, SingleStore, schemeOf, urlOf } from './etcd-store.ts'
 import { GroupMembership } from './group-membership.ts'
-import { LeaderForwarder } from './leader-way.ts'
+import { LeaderForwarder } from './leader-forwarder.ts'
 import { RemovalCheck } from './removal.ts'
 
 export interface GroupStoreOptions {

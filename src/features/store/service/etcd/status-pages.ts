@@ -2,7 +2,7 @@
 import type { Txn } from '../../../../distributed/store/protocol/store-types.ts'
 import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
-import { hasLeader } from './leader-wanted.ts'
+import { hasLeader } from './require-leader.ts'
 import { CLUSTER_VERSION, ETCD_VERSION } from './settings.ts'
 
 export interface StatusPage {

@@ -2,7 +2,7 @@
 
 import { NO_CLUSTER, type StoreLocation } from '../../../../distributed/serving/cluster-options.ts'
 import type { StoreApi } from '../../../../distributed/store/client/client.ts'
-import { lazyStore, noStore, storeAt } from '../../../../distributed/store/client/late-store.ts'
+import { lazyStore, noStore, storeAt } from '../../../../distributed/store/client/lazy-store.ts'
 import { maybeDone } from '../../../../distributed/store/client/unanswered.ts'
 import { peopleCommand } from '../../../../distributed/store/people/commands.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'

@@ -71,7 +71,8 @@ export function* linesOf(source: BytesSource, position: number, stop: number): G
   let retainedCount = 0
   while (position < stop) {
     const wanted = Math.min(buffer.length, stop - position)
-    const size = retainedCount + fill(source, buffer.subarray(retainedCount, wanted), position + retainedCount)
+    const size =
+      retainedCount + fill(source, buffer.subarray(retainedCount, wanted), position + retainedCount)
     if (size === 0) return
     if (position === 0) refuseWide(buffer.subarray(0, size))
     const to = size < wanted || position + size >= stop ? size : lastEnd(buffer, size)

@@ -18,7 +18,7 @@ import { tryShim } from '../../../stack/host/shim.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import type { Crash } from '../managed/image.ts'
 import { incarnationOf, openImages, trialOf } from '../managed/keeper.ts'
-import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './keeper-messages.ts'
+import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './supervisor-messages.ts'
 
 /** Exit code of a child whose keeper is gone. */
 const EXIT_ORPHANED = 1

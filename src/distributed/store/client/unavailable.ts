@@ -38,7 +38,8 @@ function reasonIn(answer: unknown): string | null {
 export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
 
 /** True for a refusal that is temporary. */
-export const isUnavailableReply = ({ refusal }: { readonly refusal: string }): boolean => TEMPORARY_REFUSALS.has(refusal)
+export const isUnavailableReply = ({ refusal }: { readonly refusal: string }): boolean =>
+  TEMPORARY_REFUSALS.has(refusal)
 
 /**
  * Refusals of a change that the store gives only after it has found no earlier answer, and whose cause never goes away.

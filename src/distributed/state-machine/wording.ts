@@ -1,5 +1,5 @@
 /** How the messages and events of replication speak of a state machine. */
-import { type GroupWording, groupWordingOf } from '../store/protocol/group-words.ts'
+import { type GroupWording, groupWordingOf } from '../store/protocol/group-wording.ts'
 import type { StateWording } from '../store/replication/replicated-state.ts'
 
 export const machineWording = (name: string) =>

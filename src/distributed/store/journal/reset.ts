@@ -6,7 +6,7 @@
 
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { isTemporaryFile, readWhole, replaceWhole } from '../../base/whole-file.ts'
-import { RESET, DAMAGED, fileName, isOfJournal, MARK, MARK_RESET, numbersOf } from './files.ts'
+import { DAMAGED, fileName, isOfJournal, MARK, MARK_RESET, numbersOf, RESET } from './files.ts'
 import { readHeader, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd } from './log-index.ts'
 import { writeMark } from './mark.ts'

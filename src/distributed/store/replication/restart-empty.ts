@@ -4,15 +4,15 @@
  */
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { beginReset, readRemains, type TakeRemains } from '../journal/anew.ts'
 import { fileName, numbersOf } from '../journal/files.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isLatest, readMark } from '../journal/mark.ts'
 import { isDamage } from '../journal/recover.ts'
+import { beginReset, readRemains, type TakeRemains } from '../journal/reset.ts'
 import { readSnapshot, readSnapshotHeader, type SnapshotInfo } from '../journal/snapshot.ts'
 import { readMembers } from '../raft/members.ts'
+import { FORGOTTEN } from '../raft/raft-state.ts'
 import type { Members } from '../raft/raft-types.ts'
-import { FORGOTTEN } from '../raft/standing.ts'
 import type { ReplicatedKind, ReplicatedState } from './replicated-state.ts'
 
 type MembersIn = ReplicatedKind<ReplicatedState>['membersIn']

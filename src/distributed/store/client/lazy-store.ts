@@ -2,9 +2,9 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { isUnavailable } from './away.ts'
 import { type StoreApi, StoreClient } from './client.ts'
 import { connectStore, type StoreConnectOptions } from './remote.ts'
+import { isUnavailable } from './unavailable.ts'
 
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500

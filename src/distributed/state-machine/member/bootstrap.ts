@@ -11,7 +11,7 @@ import { formatEndpoint } from '../addresses.ts'
 import { withoutProcedure } from '../client/failure.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
 import { describeMember, messageWithHint } from '../refusal.ts'
-import { machineGroupWording } from '../words.ts'
+import { machineGroupWording } from '../wording.ts'
 import type { Peers } from './peers.ts'
 
 /** What a listed member has answered, or why it has not. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { ThreadChoice } from './spot.ts'
+import { ThreadChoice } from './thread-choice.ts'
 
 it('nfs/spot: calls to a file system that makes callers wait twice go to the pool, until it is fast again', async () => {
   let nowMs = 0

@@ -43,7 +43,12 @@ export class MemberSession {
   private latency: Latency = UNKNOWN
   private publishing: Promise<unknown> = Promise.resolve()
 
-  private constructor(options: MemberSessionOptions, lease: RenewedLease, incarnation: bigint, presence: Presence) {
+  private constructor(
+    options: MemberSessionOptions,
+    lease: RenewedLease,
+    incarnation: bigint,
+    presence: Presence,
+  ) {
     this.options = options
     this.lease = lease
     this.incarnation = incarnation

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { makeTestRuntime } from '../../../../stack/checks/testing/runtime.ts'
 import { Guesses } from './guesses.ts'
-import { PasswordVerifier } from './password-desk.ts'
+import { PasswordVerifier } from './password-verifier.ts'
 import { hashPassword, isPassword, type Scrypt, scryptOnThread } from './passwords.ts'
 
 const quick: Scrypt = async (password, salt) => createHash('sha256').update(salt).update(password).digest()

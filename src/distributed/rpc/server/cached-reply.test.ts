@@ -26,7 +26,7 @@ function callOnce(bench: ReturnType<typeof serverBench>, client: number, size: n
   return status
 }
 
-describe('rpc/server/kept-reply: many clients with a session that call once and are gone', () => {
+describe('rpc/server/cached-reply: many clients with a session that call once and are gone', () => {
   it.each([3_000, 12_000, 60_000])(
     'replies of %d bytes: the next client is answered as the first',
     async size => {

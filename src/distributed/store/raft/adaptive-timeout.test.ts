@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { AdaptiveTimeout } from './patience.ts'
+import { AdaptiveTimeout } from './adaptive-timeout.ts'
 
 it.each([
   [2, 500],
