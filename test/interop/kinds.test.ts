@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
 import { readJournal, summarize } from '../../src/lab/state/journal.ts'
-import { lifeOf } from '../../src/lab/state/node-incarnation.ts'
+import { incarnationOf } from '../../src/lab/state/node-incarnation.ts'
 import type { LabMode } from '../../src/lab/topology/topology.ts'
 import { MEMORY_DIRECTORY } from '../../src/stack/host/shared-memory.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
@@ -240,11 +240,13 @@ async function signalProcesses(
     if (path === '') continue
     const summary = summarize(readJournal(`/proc/${machine.pid}/root${path}`))
     const kills = Object.entries(signals).flatMap(([name, signal]) => {
-      const record = name === 'cable' ? summary.cable : lifeOf(summary, name)?.process
+      const record = name === 'cable' ? summary.cable : incarnationOf(summary, name)?.process
       return record ? `kill -${signal} ${record.pid}` : []
     })
     // The agent also has process ids of its own.
-    await user.sh(`putnext lab exec ${lifeOf(summary, 'a') ? 'h1' : 'h2'} -- sh -ec '${kills.join('; ')}'`)
+    await user.sh(
+      `putnext lab exec ${incarnationOf(summary, 'a') ? 'h1' : 'h2'} -- sh -ec '${kills.join('; ')}'`,
+    )
   }
 }
 

@@ -11,7 +11,7 @@ import { impairOf } from './impairments.ts'
 const SILENT_DIRECTION: PortDirection = { ...CLEAR_DIRECTION, loss: 1 }
 const SILENT: PortFaults = { in: SILENT_DIRECTION, out: SILENT_DIRECTION }
 
-function wayOf({ isCut, impair }: TrafficDirection): PortDirection {
+function toPortDirection({ isCut, impair }: TrafficDirection): PortDirection {
   if (isCut || impair === null) return isCut ? SILENT_DIRECTION : CLEAR_DIRECTION
   const { loss, gemodel, delay, jitter, rate, partition } = parseImpairOptions(impair).out
   const [toBad, toGood, ifBad, ifGood] = gemodel ?? [0, 1, 0, loss]
@@ -60,8 +60,8 @@ export function portFaultsOf(topology: Topology, state: FaultState, node: string
       }),
     ]
     return {
-      in: ways('in', peer).map(wayOf).reduce(inSeries),
-      out: ways('out', node).map(wayOf).reduce(inSeries),
+      in: ways('in', peer).map(toPortDirection).reduce(inSeries),
+      out: ways('out', node).map(toPortDirection).reduce(inSeries),
     }
   }
   const all = state.links

@@ -46,11 +46,11 @@ export function flowLimits(
 ): FlowLimits {
   const [limits, held] = [new Map<number, FlowLimit>(), [] as HeldFlow[]]
   if (!sent.some(flow => flow?.sampled)) return { limits, held }
-  const wayOf = pathFinder(topology, QueueHistory.allIn(readings))
+  const pathOf = pathFinder(topology, QueueHistory.allIn(readings))
   const flows = []
   for (const { id, sender, receiver } of plannedFlows(plan.schedule)) {
     const [from, to, sampled] = [plan.senders[sender]!, plan.receivers[receiver]!, sent[id]?.sampled]
-    if (sampled !== undefined) flows.push({ id, from, to, ...sampled, way: wayOf(from, to) })
+    if (sampled !== undefined) flows.push({ id, from, to, ...sampled, way: pathOf(from, to) })
   }
   const outline = outlineOf(topology)
   const faults = topology.events ?? []
@@ -63,7 +63,7 @@ export function flowLimits(
       samples: queue.at(times),
       rivals: beside.filter(other => other.way.some(one => one.competesWith(queue))).length,
     })
-    const ways = { data: way.map(known), acks: wayOf(to, from).map(known) }
+    const ways = { data: way.map(known), acks: pathOf(to, from).map(known) }
     const own = samples.map(sample => ({ ...sample, type: 'connection' as const, node: from }))
     const { cause, text } = limitOf({ own, ways, faults, outline })
     limits.set(id, { cause, text })

@@ -21,7 +21,7 @@ export function heldOnAverage(
   topology: Topology,
 ): HeldFlow[] {
   if (settings.transport !== 'tcp' || settings.windowBytes > 0 || retransmits) return []
-  const [data, acks] = [wayOf(topology, from, to), wayOf(topology, to, from)]
+  const [data, acks] = [impairmentsOnPath(topology, from, to), impairmentsOnPath(topology, to, from)]
   const rttUs = [...data, ...acks].reduce((sum, { delay }) => sum + delay, 0)
   const rate = Math.min(...[settings.bitsPerSecond, ...data.map(one => one.rate)].filter(Boolean))
   const usable = (side: 'send' | 'receive'): number =>
@@ -36,7 +36,7 @@ export function heldOnAverage(
 }
 
 /** The impairments on the way, as the file has them. It is empty if events change them. */
-function wayOf(topology: Topology, from: string, to: string) {
+function impairmentsOnPath(topology: Topology, from: string, to: string) {
   const hops = new ShortestPaths(topology, from).hopsTo(to)
   const isChanged = topology.events?.some(
     ({ action, targets }) => action === 'impair' && hops.some(({ link }) => link.name === targets[0]),

@@ -22,7 +22,7 @@ const TRY_EVERY_MS = 100
  * Maximum nodes that ping at the same time. Their neighbour requests reach all nodes, so with hundreds at once no
  * answer would come in time.
  */
-const ASKERS = 4
+const REQUESTERS = 4
 /** Most nodes for which all pairs ping by default. 1,000 nodes would need two million pings. */
 const ALL_PAIRS_NODES_MAX = 256
 /** Number of other nodes that each node of a larger lab pings by default. */
@@ -84,7 +84,7 @@ export async function pingAllPairs(
   if (signal !== undefined) setMaxListeners(0, signal)
   const own = nodes.filter(({ name }) => isHere(lab.topology, name))
   const stopped = new Set([...(await stoppedNodes(lab, own)), ...farStopped])
-  const turns = new Turns(ASKERS)
+  const turns = new Turns(REQUESTERS)
   const rows = await Promise.all(
     own.map(async from => {
       const i = nodes.indexOf(from)
@@ -93,7 +93,7 @@ export async function pingAllPairs(
       // Later nodes first: a pinged node learns the sender's hardware address, and need not broadcast for it.
       const targets = sampleOf([...nodes.slice(i + 1), ...nodes.slice(0, i)], sample).flatMap(targetsOf)
       const runs = ({ to }: Target): boolean => !stopped.has(from.name) && !stopped.has(to)
-      const found = await turns.take(() => askPatiently(askerOf(lab, from, signal), targets.filter(runs)))
+      const found = await turns.take(() => askPatiently(requesterOf(lab, from, signal), targets.filter(runs)))
       const unasked = targets
         .filter(target => !runs(target))
         .map(target => ({
@@ -125,7 +125,7 @@ async function stoppedNodes(
   return new Set(nodes.filter((_, i) => !running[i]).map(({ name }) => name))
 }
 
-function askerOf({ topology, directory, site }: AskedLab, from: LabNode, signal?: AbortSignal): Ask {
+function requesterOf({ topology, directory, site }: AskedLab, from: LabNode, signal?: AbortSignal): Ask {
   if (from.kind === 'linux' && site !== null) {
     const namespace = netnsPath(namespaceName(topology.name, from.name), site.directory)
     return addresses => timesTo(site.shim, namespace, addresses, TIMEOUT_MS, signal)

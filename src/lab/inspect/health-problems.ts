@@ -59,7 +59,7 @@ export const healthDeviation = (
 })
 
 /** True if the verdict already has a deviation for this problem. */
-export const isTold = ({ node, place, cause }: HealthProblem, { deviations }: Verdict): boolean =>
+export const isReported = ({ node, place, cause }: HealthProblem, { deviations }: Verdict): boolean =>
   deviations.some(one =>
     cause === 'code'
       ? one.kind === 'code' && (node === undefined || one.node === node)
@@ -71,5 +71,5 @@ export const isTold = ({ node, place, cause }: HealthProblem, { deviations }: Ve
 /** The ill health that no process has reported in its own verdict, such as a program that has died. */
 export const unreportedHealthProblems = (status: LabStatus, lastMs: number): Deviation[] =>
   healthProblemsOf(status)
-    .filter(one => (one.cause === 'silence' || one.cause === 'other') && !isTold(one, status.verdict!))
+    .filter(one => (one.cause === 'silence' || one.cause === 'other') && !isReported(one, status.verdict!))
     .map(one => healthDeviation(one, 'in the lab', lastMs))

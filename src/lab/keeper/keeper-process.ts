@@ -12,7 +12,7 @@ import { CHANNEL_DESCRIPTOR, IN_RUNNING_LAB, IN_USER_NAMESPACE } from './protoco
 /** Length of the keeper's latest output that is kept for an error message, in characters. */
 const OUTPUT_MAX = 2_000
 
-function placeOf({ topology, source }: HoldRequest): string[] {
+function sourceWords({ topology, source }: HoldRequest): string[] {
   if (source === null) return [IN_RUNNING_LAB, topology.name]
   return needsUserNamespace(topology) ? [IN_USER_NAMESPACE] : []
 }
@@ -29,7 +29,7 @@ export class KeeperProcess {
   /** @throws StackError `ERR_PERMISSION` if this user cannot start the lab */
   constructor(request: HoldRequest) {
     const { topology, source } = request
-    const words = [compiledFile('lab/keeper.js'), ...placeOf(request)]
+    const words = [compiledFile('lab/keeper.js'), ...sourceWords(request)]
     const child = spawn(process.execPath, words, {
       // In a session of its own, it survives a signal to the test runner's process group.
       detached: true,

@@ -322,7 +322,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     const verdict = await this.keeper.close()
     if (!this.keeper.ownsLab) return
     const { failures } = judgeVerdict(verdict, { measures: 'nothing', expect: this.topology.expect })
-    const unnoticed = failures.filter(one => !this.reported.has(placeOf(one)))
+    const unnoticed = failures.filter(one => !this.reported.has(deviationKey(one)))
     this.report(verdict)
     if (unnoticed.length > 0) throw verdictError(unnoticed, verdict)
   }
@@ -333,9 +333,9 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
   }
 
   private report(verdict: Verdict): Verdict {
-    for (const deviation of verdict.deviations) this.reported.add(placeOf(deviation))
+    for (const deviation of verdict.deviations) this.reported.add(deviationKey(deviation))
     return verdict
   }
 }
 
-const placeOf = ({ kind, node, place }: Deviation): string => `${kind} ${node} ${place}`
+const deviationKey = ({ kind, node, place }: Deviation): string => `${kind} ${node} ${place}`

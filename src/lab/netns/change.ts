@@ -11,7 +11,7 @@ import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
 import { type Difference, differenceOf, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
 import type { JournalSummary, LabJournal } from '../state/journal.ts'
 import { endProcesses, processesInside, TIMEOUT_MS } from '../state/marks.ts'
-import { incarnationState, lifeOf } from '../state/node-incarnation.ts'
+import { incarnationOf, incarnationState } from '../state/node-incarnation.ts'
 import { markProgramsHit } from '../state/outside-programs.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { announceChangedMacs } from './announce.ts'
@@ -172,7 +172,7 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
     )
   }
   // A command killed while starting a node may not have recorded its process.
-  const unknown = starting.filter(({ name }) => lifeOf(summary, name) === null)
+  const unknown = starting.filter(({ name }) => incarnationOf(summary, name) === null)
   const emptied = ownNamespaces(lab.site, [
     ...difference.gone.flatMap(kernelObject =>
       kernelObject.kind === 'namespace' ? [kernelObject.name] : [],

@@ -12,7 +12,7 @@ import {
   markedProcesses,
   signalProcess,
 } from '../state/marks.ts'
-import { lifeOf, stateOfIncarnation } from '../state/node-incarnation.ts'
+import { incarnationOf, stateOfIncarnation } from '../state/node-incarnation.ts'
 import type { RunningLab } from './running-lab.ts'
 import { PendingOrder, refuseStuck } from './shared/orders.ts'
 import { refuseFrozen } from './shared/processes.ts'
@@ -33,7 +33,7 @@ export interface NodeLifeControl {
 
 /** @returns null if the node does not run */
 export function lifecycleControl(lab: RunningLab, node: string): NodeLifeControl | null {
-  const incarnation = lifeOf(lab.summary(), node)
+  const incarnation = incarnationOf(lab.summary(), node)
   if (incarnation === null || stateOfIncarnation(incarnation) === 'ended') return null
   if (incarnation.shared !== null) return byOrders(lab.directory, incarnation.shared)
   return bySignals(lab.site.mark, incarnation.process, isSupervised(lab, node))

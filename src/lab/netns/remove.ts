@@ -13,7 +13,7 @@ import type { LabDirectory } from '../state/lab-directory.ts'
 import {
   endProcesses,
   isAlive,
-  isAttendant,
+  isHelperProcess,
   labMark,
   markedProcesses,
   processesInside,
@@ -126,7 +126,7 @@ export async function removeLab(
         : ownNamespaces(site, summary.namespaces),
   )
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
-  const count = living().filter(record => !isAttendant(record)).length
+  const count = living().filter(record => !isHelperProcess(record)).length
   await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], report)
   if (summary.sharedLives.size > 0) announceRemoval(directory)
   const ended = endProcesses(() => nextToEnd(features, living(), summary), timeoutIn(features, summary))

@@ -6,7 +6,7 @@
  */
 import { existsSync, watch } from 'node:fs'
 import { isRoutedAround } from '../file/events/outage.ts'
-import { incarnationState, lifeOf } from '../state/node-incarnation.ts'
+import { incarnationOf, incarnationState } from '../state/node-incarnation.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { installRoutes } from './kernel-routes.ts'
 import { installStackRoutes, outageNow } from './lab-routes.ts'
@@ -66,7 +66,7 @@ export class NamespaceRouter {
       if (kind === 'linux') void this.update(node, `${plan}`, () => installRoutes(lab, name))
       if (kind !== 'stack' || outage.dead.includes(name) || incarnationState(summary, name) !== 'running')
         continue
-      void this.update(node, `${plan} ${lifeOf(summary, name)!.id}`, () =>
+      void this.update(node, `${plan} ${incarnationOf(summary, name)!.id}`, () =>
         installStackRoutes(lab, node, true),
       )
     }

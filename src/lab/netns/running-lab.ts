@@ -11,7 +11,7 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { type JournalSummary, LabJournal, type ProcessRecord, readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, labMark } from '../state/marks.ts'
-import { lifeOf, stateOfIncarnation } from '../state/node-incarnation.ts'
+import { incarnationOf, stateOfIncarnation } from '../state/node-incarnation.ts'
 import { isSpread } from '../topology/placement.ts'
 import {
   findLink,
@@ -118,7 +118,7 @@ export class RunningLab {
 
   /** The process of a node, or null if the node has ended. With `shareProcesses`, it may run other nodes too. */
   process(node: string): ProcessRecord | null {
-    const incarnation = lifeOf(this.summary(), node)
+    const incarnation = incarnationOf(this.summary(), node)
     if (incarnation === null || stateOfIncarnation(incarnation) === 'ended') return null
     return { pid: incarnation.process.pid, startTime: incarnation.process.startTime }
   }

@@ -40,9 +40,9 @@ interface StartOptions {
 
 const TICK_MS = 1_000
 /** Concurrent starts per processor, so that one node reads files while another computes. */
-const STARTS_A_PROCESSOR = 2
+const STARTS_PER_CPU = 2
 /** Concurrent starts per shared process: enough that it never waits for this command, whose polls they bound. */
-const STARTS_A_SHARED_PROCESS = 32
+const STARTS_PER_SHARED_PROCESS = 32
 const SILENT = (): void => {}
 
 const namesOf = (nodes: readonly LabNode[]): string[] => nodes.map(({ name }) => name)
@@ -116,9 +116,9 @@ function stackStarts(
   progress: LabProgress,
 ): (node: LabNode, hasStarted: () => void) => Promise<string> {
   const starter = new StackStarter(context, readSummary(context.directory.journal))
-  const ownMax = STARTS_A_PROCESSOR * grantedCpus()
+  const ownMax = STARTS_PER_CPU * grantedCpus()
   const ownTurns = new Turns(ownMax)
-  const turns = new Turns(Math.max(ownMax, STARTS_A_SHARED_PROCESS * sharedProcessesMax(context.topology)))
+  const turns = new Turns(Math.max(ownMax, STARTS_PER_SHARED_PROCESS * sharedProcessesMax(context.topology)))
 
   const start = async (node: LabNode, config: NodeConfigInput, hasStarted: () => void): Promise<string> => {
     signal?.throwIfAborted()

@@ -8,8 +8,8 @@ import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { LOST_PLACE, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary } from '../state/journal.ts'
 import {
+  incarnationOf,
   incarnationOfProcess,
-  lifeOf,
   type NodeIncarnation,
   stateOfIncarnation,
 } from '../state/node-incarnation.ts'
@@ -34,7 +34,7 @@ interface SavedVerdict {
 /** It has a file for each node. The name has the version of the format. */
 const folderOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts-v2')
 const incarnationIn = (summary: JournalSummary, node: string): NodeIncarnation | null =>
-  node === FABRIC ? summary.cable && incarnationOfProcess(summary.cable) : lifeOf(summary, node)
+  node === FABRIC ? summary.cable && incarnationOfProcess(summary.cable) : incarnationOf(summary, node)
 
 const isFaulted = (summary: JournalSummary, node: string, incarnation: NodeIncarnation): boolean =>
   summary.stopped.has(node) || stateOfIncarnation(incarnation) === 'paused'

@@ -3,7 +3,7 @@
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { placeKey } from '../../stack/base/verdict-sum.ts'
 import type { FileDifference } from '../file/events/differences.ts'
-import { healthDeviation, healthProblemsOf, isTold } from '../inspect/health-problems.ts'
+import { healthDeviation, healthProblemsOf, isReported } from '../inspect/health-problems.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { findLink, type LabAction, type LabEvent, type Topology } from '../topology/topology.ts'
 
@@ -65,7 +65,7 @@ export function conditionDeviations(
     })
   const addHealthProblems = (status: LabStatus, when: string): void => {
     for (const one of healthProblemsOf(status)) {
-      if (one.cause === 'fault' || isTold(one, verdict)) continue
+      if (one.cause === 'fault' || isReported(one, verdict)) continue
       const isExpected = one.cause === 'code' && topology.expect?.includes('code')
       add({ ...healthDeviation(one, when, lastMs), ...(isExpected && { kind: 'code' }) })
     }

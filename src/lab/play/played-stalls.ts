@@ -71,14 +71,14 @@ export class PlayedStalls {
 
   /** Adds the findings of this play's own processes, and names each shared process once. */
   complete(verdict: Verdict): Verdict {
-    const lives = this.running?.summary().sharedLives
+    const incarnations = this.running?.summary().sharedLives
     const once = <T extends Deviation | ProcessStall>(
       all: readonly T[],
       isStall: (one: T) => boolean,
     ): T[] => {
       const seen = new Set<number>()
       return all.filter(one => {
-        const pid = isStall(one) ? lives?.get(one.node!)?.process.pid : undefined
+        const pid = isStall(one) ? incarnations?.get(one.node!)?.process.pid : undefined
         return pid === undefined || (!seen.has(pid) && seen.add(pid))
       })
     }

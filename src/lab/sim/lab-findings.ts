@@ -26,7 +26,7 @@ export class LabFindings {
   }
 
   /** Shows the results that are new, if it is time to look. */
-  look(): void {
+  poll(): void {
     const { watch } = this
     if (!watch.isFollowed || watch.nowUs() < this.pollAtUs) return
     this.pollAtUs = watch.nowUs() + POLL_US

@@ -278,7 +278,7 @@ export class Simulation implements LiveLab, WholeStage {
     })
     this.findings = new LabFindings(watch, players, () => world.verdict(), this.rules)
     world.onRest = () => {
-      this.findings.look()
+      this.findings.poll()
       watch.report()
     }
   }

@@ -69,7 +69,7 @@ export interface TimerBackend {
   cancel(): void
 }
 
-const KEEPER = Symbol('keeper')
+const OWNER = Symbol('keeper')
 const START = Symbol('start')
 const DESTROYED = Symbol('destroyed')
 
@@ -81,14 +81,14 @@ const keptPrototype: Untyped = {
   },
   set _idleStart(value) {
     this[START] = value
-    this[KEEPER].arm()
+    this[OWNER].arm()
   },
   get _destroyed() {
     return this[DESTROYED]
   },
   set _destroyed(value) {
     this[DESTROYED] = value
-    if (value) this[KEEPER].cancel()
+    if (value) this[OWNER].cancel()
   },
 }
 
@@ -99,8 +99,8 @@ export function takeTimers(
 ): void {
   patches.define(timeoutPrototype, '_idleStart', {
     set(value) {
-      const keeper = keep(this)
-      if (keeper) Object.setPrototypeOf(this, keptPrototype)[KEEPER] = keeper
+      const owner = keep(this)
+      if (owner) Object.setPrototypeOf(this, keptPrototype)[OWNER] = owner
       else setOwn(this, '_idleStart', value)
     },
   })

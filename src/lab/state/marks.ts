@@ -136,7 +136,7 @@ export const guardedBy = (record: ProcessRecord): number | null => pidIn(record,
 export const keptBy = (record: ProcessRecord): number | null => pidIn(record, KEEPER_VARIABLE)
 
 /** Returns true for a process that only serves others: a guard, a keeper's child, a waiting shell, the trimmer. */
-export const isAttendant = (record: ProcessRecord): boolean =>
+export const isHelperProcess = (record: ProcessRecord): boolean =>
   [GUARD_VARIABLE, KEEPER_VARIABLE, WAITER_VARIABLE, TRIMMER_VARIABLE].some(
     variable => variableOf(record, variable) !== null,
   )

@@ -11,7 +11,10 @@ export interface NodeIncarnation {
 }
 
 /** The latest life of a stack or switch, which may have ended. Null if none is on record. */
-export function lifeOf({ processes, sharedLives }: JournalSummary, node: string): NodeIncarnation | null {
+export function incarnationOf(
+  { processes, sharedLives }: JournalSummary,
+  node: string,
+): NodeIncarnation | null {
   const shared = sharedLives.get(node)
   if (shared !== undefined) return { id: shared.id, process: shared.process, shared }
   const process = processes.get(node)
@@ -31,4 +34,4 @@ export function stateOfIncarnation(incarnation: NodeIncarnation | null): Lifecyc
 }
 
 export const incarnationState = (summary: JournalSummary, node: string): LifecycleState =>
-  stateOfIncarnation(lifeOf(summary, node))
+  stateOfIncarnation(incarnationOf(summary, node))

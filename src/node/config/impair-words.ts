@@ -30,8 +30,8 @@ export function eventPaths(content: unknown): ImpairEntry[] {
 
 const unitless = (values: ImpairEntry[1]): [key: string, message: string][] =>
   Object.entries(withUnits(values))
-    .filter(([key, meant]) => meant !== values[key])
-    .map(([key, meant]) => [key, `${values[key]} is ${meant}; write ${meant}`])
+    .filter(([key, intended]) => intended !== values[key])
+    .map(([key, intended]) => [key, `${values[key]} is ${intended}; write ${intended}`])
 
 /** @returns a warning for each number without a unit in a file's content */
 export const unitlessNumbers = (content: unknown): ImpairNote[] => [

@@ -200,7 +200,7 @@ export class ConfigFile {
     above: ConfigPath = [],
   ): ConfigProblem[] {
     const path = [...above, ...pathOf(issue)]
-    const inner = meantForm(issue)
+    const inner = intendedForm(issue)
     if (inner.length > 0) return inner.flatMap(one => this.problemsOf(one, schema, path))
     const misplaced = findMisplaced(schema, this.value, path)
     if (misplaced !== null) {
@@ -241,7 +241,7 @@ function pathOf(issue: v.BaseIssue<unknown>): (string | number)[] {
 }
 
 /** The issues of the union alternative that the value comes closest to; empty if it is close to none. */
-function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[] {
+function intendedForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[] {
   if (issue.type !== 'union') return []
   const inner = issue.issues ?? []
   const depth = ({ path }: v.BaseIssue<unknown>): number => path?.length ?? 0
@@ -293,8 +293,8 @@ function unknownKeyText(schema: v.GenericSchema, path: ConfigPath): string {
 function impairAdvice(schema: v.GenericSchema, path: ConfigPath): string | null {
   const [key, parent] = [String(path.at(-1)), path.slice(0, -1)]
   if (nearest(key, knownKeys(schema, parent)) !== null) return null
-  const meant = nearest(key, knownKeys(schema, [...parent, 'impair']))
-  return meant === null ? null : `write it as "impair: {${meant}: ...}"`
+  const intended = nearest(key, knownKeys(schema, [...parent, 'impair']))
+  return intended === null ? null : `write it as "impair: {${intended}: ...}"`
 }
 
 /** Replaces valibot's type names with YAML terms ("a mapping", "a list"), except inside quoted values. */

@@ -22,7 +22,7 @@ export const waitsForAddresses = ({ links }: NodeConfig, machine: Machine): bool
 /** Describes what a link is still waiting for; '' if nothing. */
 function missingOn(link: LinkConfig, view: InterfacesView): string {
   const addresses = liveAddresses(view, link.name)
-  const has = (isIt: (address: string) => boolean): boolean => addresses.some(isIt)
+  const has = (isMatch: (address: string) => boolean): boolean => addresses.some(isMatch)
   const missing: string[] = []
   if ('dhcp' in link && link.dhcp && !has(address => address.includes('.'))) missing.push('DHCP server')
   if ('slaac' in link && link.slaac && !has(address => address.includes(':') && !address.startsWith('fe80:')))

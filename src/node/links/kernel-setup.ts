@@ -67,7 +67,7 @@ export function setUpKernelSide(
   const link = control.get(device)
   const record = (settings: DeviceSettings): void => void Object.assign(loan?.changed ?? {}, settings)
   const set = (settings: DeviceSettings, words: string): void => {
-    orAdvise(control, `link set ${device} ${words}`, () =>
+    withAdvice(control, `link set ${device} ${words}`, () =>
       settings.up ? control.setUp(device) : control.set(device, settings),
     )
     record(settings)
@@ -82,14 +82,14 @@ export function setUpKernelSide(
     const master = control.get(bridge).index
     if (master !== link.master) {
       record({ master })
-      orAdvise(control, `link set ${device} master ${bridge}`, () => joinBridge(control, device, bridge))
+      withAdvice(control, `link set ${device} master ${bridge}`, () => joinBridge(control, device, bridge))
     }
   }
   addAddressesAndRoutes(control, device, config.kernel, loan)
 }
 
 /** If the node may not make a change, the error names the command that makes it. @param words - those after `ip` */
-function orAdvise({ namespace }: LinkControl, words: string, change: () => void): void {
+function withAdvice({ namespace }: LinkControl, words: string, change: () => void): void {
   try {
     change()
   } catch (error) {
@@ -117,7 +117,7 @@ export function addAddressesAndRoutes(
   for (const address of prefixesOf(kernel.addresses).map(prefix => formatPrefix(prefix))) {
     if (present.includes(address)) continue
     try {
-      orAdvise(control, `address add ${address} dev ${device}`, () => control.addAddress(device, address))
+      withAdvice(control, `address add ${address} dev ${device}`, () => control.addAddress(device, address))
       loan?.addedAddresses.push(address)
       wasMissing = true
     } catch (error) {
@@ -127,7 +127,7 @@ export function addAddressesAndRoutes(
   for (const { to: written, via } of kernel.routes) {
     const to = prefixOf(written, via)
     if (hasRoute(control, device, to, via)) continue
-    orAdvise(control, `route add ${to}${via === undefined ? '' : ` via ${via}`} dev ${device}`, () =>
+    withAdvice(control, `route add ${to}${via === undefined ? '' : ` via ${via}`} dev ${device}`, () =>
       control.addRoute({ to, device, ...(via === undefined ? {} : { via }) }),
     )
     loan?.addedRoutes.push({ to, gateway: via })

@@ -1,6 +1,6 @@
 /** The state of a link, as `putnext node status` shows it. */
 
-import { isStopper } from '../../stack/checks/fallen.ts'
+import { isStopper } from '../../stack/checks/failed-instances.ts'
 import { hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { Tun } from '../../stack/driver/tun.ts'
 import { driverName } from '../config/network.ts'

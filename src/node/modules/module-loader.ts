@@ -79,7 +79,7 @@ export async function importFile(
       .map(({ init }) => init)
       .filter(init => typeof init === 'function')
     for (const code of [...modulesOf(exported), ...inits])
-      errorLocators.set(code, error => placeOf(error, path, real))
+      errorLocators.set(code, error => errorLocation(error, path, real))
     for (const info of modulesOf(exported)) {
       admit(info)
       moduleFiles.set(info, real)
@@ -218,7 +218,7 @@ export function whereThrown(error: unknown, path: string): string {
 }
 
 /** As {@link whereThrown}, but the module may be written in a file that `path` only imports. */
-function placeOf(error: unknown, path: string, real: string): string {
+function errorLocation(error: unknown, path: string, real: string): string {
   const line = lineInFile(stackOf(error), real)
   if (line !== null) return `${path}:${line}`
   const [inner] = filesOf(error).users

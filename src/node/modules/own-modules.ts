@@ -90,14 +90,15 @@ export class OwnModules {
     const { modules, controls, queues, version } = loaded
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    const [versions, { keepsData, whenDrained }, { useVersion }, { refuseNamesakes }] = await Promise.all([
-      import('./reload.ts'),
-      import('./drain-wait.ts'),
-      import('./old-versions.ts'),
-      import('../../stack/transport/namesakes.ts'),
-    ])
+    const [versions, { keepsData, whenDrained }, { useVersion }, { refuseDuplicateNames }] =
+      await Promise.all([
+        import('./reload.ts'),
+        import('./drain-wait.ts'),
+        import('./old-versions.ts'),
+        import('../../stack/transport/duplicate-names.ts'),
+      ])
     const load = (): string[] => {
-      refuseNamesakes(modules, name => this.listedElsewhere(name, file))
+      refuseDuplicateNames(modules, name => this.listedElsewhere(name, file))
       answersFor(runtime, loaded)
       this.register(modules, controls, queues, file)
       useVersion(runtime, 'module', version)
@@ -106,7 +107,7 @@ export class OwnModules {
       return names
     }
     const admit = (): void => {
-      refuseNamesakes(modules)
+      refuseDuplicateNames(modules)
       for (const { name } of modules)
         if (!this.names.has(name) && runtime.registry.has(name))
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)

@@ -1,7 +1,7 @@
 /** Replaces the running instances of an edited module: all instances on a node, or none. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { fallenOn, isStopper } from '../../stack/checks/fallen.ts'
+import { failedInstancesOn, isStopper } from '../../stack/checks/failed-instances.ts'
 import { type HostedDriver, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { dismiss, openSuccessor, takeOver } from '../../stack/checks/replace.ts'
 import type { AnyDriver, AnyModule, AnyQueue } from '../../stack/streams/module.ts'
@@ -90,7 +90,7 @@ function openSuccessors(
   const olds = [...runtime.streams].flatMap(stream => [
     ...stream.instances().flatMap(({ queue }) => (isStopper(queue) ? [] : queue)),
     // Each faulted module returns below its former upper neighbour, so restore them in reverse order of removal.
-    ...fallenOn(stream).toReversed(),
+    ...failedInstancesOn(stream).toReversed(),
   ])
   try {
     for (const old of olds) {
@@ -126,7 +126,7 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
   if (driversOf(runtime, modules).length > 0) trySuccessors(runtime, modules)
   const drivers = restartDrivers(runtime, modules)
   const { changes, current } = openSuccessors(runtime, modules)
-  const [fallen, running] = [
+  const [failed, running] = [
     changes.filter(({ old }) => old.removed),
     changes.filter(({ old }) => !old.removed),
   ]
@@ -144,7 +144,7 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
       ...(host !== undefined && isProtocol(module) ? { kind: 'protocol' } : {}),
       instances: protocols + links('instances') + running.filter(({ old }) => own(old)).length,
       current: links('current') + current.filter(own).length,
-      restored: links('restored') + fallen.filter(({ old }) => own(old)).length,
+      restored: links('restored') + failed.filter(({ old }) => own(old)).length,
       fallen: changes.filter(({ fresh }) => own(fresh) && fresh.removed).length,
     }
   })

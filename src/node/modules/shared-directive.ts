@@ -27,7 +27,7 @@ function hasDirective(text: string): boolean {
 }
 
 /** @param name - a file or a package */
-export const saysShared = (name: string): boolean => hasDirective(readModuleSource(name) ?? '')
+export const declaresShared = (name: string): boolean => hasDirective(readModuleSource(name) ?? '')
 
 /** @returns a message if the file seems to mean the directive, but does not have it */
 export function directiveMistake(name: string): string | null {

@@ -1,6 +1,11 @@
 /** Reads and dismisses the failed modules of a stack. Every report of them begins here. */
 import { listedName } from '../../stack/checks/code-failure.ts'
-import { dismissFailures, fallenOn, standingAbove, stopperOf } from '../../stack/checks/fallen.ts'
+import {
+  dismissFailures,
+  failedInstancesOn,
+  standingAbove,
+  stopperOf,
+} from '../../stack/checks/failed-instances.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
@@ -17,9 +22,9 @@ const carriesOn = (stream: Stream): boolean =>
 export function failedModulesOf(runtime: Runtime): FailedModule[] {
   const failures = runtime.failures.list()
   if (failures.length === 0) return []
-  const fallen = [...runtime.streams].flatMap(fallenOn).filter(({ stream }) => carriesOn(stream))
+  const failed = [...runtime.streams].flatMap(failedInstancesOn).filter(({ stream }) => carriesOn(stream))
   return failures.map(failure => {
-    const read = fallen.findLast(
+    const read = failed.findLast(
       ({ info, stream }) =>
         failure.noun === undefined && info.name === failure.module && listedName(stream) === failure.stream,
     )

@@ -9,7 +9,7 @@ import { didYouMean, nearest } from '../../stack/base/text/did-you-mean.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { resetConnection } from '../../stack/checks/drain.ts'
-import { isStopper } from '../../stack/checks/fallen.ts'
+import { isStopper } from '../../stack/checks/failed-instances.ts'
 import { isFirstWarning } from '../../stack/checks/first-warning.ts'
 import { watchLoss } from '../../stack/checks/held-data.ts'
 import { framedStreams, hostedDrivers, trunkCounters } from '../../stack/checks/hosted-driver.ts'
@@ -317,7 +317,7 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
 /** Time that a module has to answer a request, in ms. */
 const IOCTL_TIMEOUT_MS = 5_000
 
-interface Asker {
+interface Requester {
   answer: (mp: { readonly error: StackError | null; readonly value: unknown }) => void
 }
 
@@ -325,18 +325,18 @@ interface Asker {
  * A temporary module that sends one request and catches its reply. It is needed because a linked stream has no head to
  * send from, and the multiplexor above does not expect the reply.
  */
-function requesterModule(asker: Asker, id: number): ModuleInfo<Asker> {
+function requesterModule(requester: Requester, id: number): ModuleInfo<Requester> {
   return builtIn({
     name: 'asker',
     onFault: 'remove',
     hiwat: 1,
     lowat: 0,
-    open: () => asker,
+    open: () => requester,
     // Has no effect if the answer has already arrived.
     close: () =>
-      asker.answer({ error: new StackError('ERR_STREAM_CLOSED', 'the stream was closed'), value: null }),
+      requester.answer({ error: new StackError('ERR_STREAM_CLOSED', 'the stream was closed'), value: null }),
     read: {
-      put: (q: Queue<Asker>, mp) => {
+      put: (q: Queue<Requester>, mp) => {
         if ((mp.type !== M_IOCACK && mp.type !== M_IOCNAK) || readIoctl(mp).id !== id) return putnext(q, mp)
         const { argument } = readIoctl(mp)
         const refused = mp.type === M_IOCNAK
@@ -377,17 +377,17 @@ export async function requestOf(
   const to = label === null ? null : target.find(label)
   const id = requests++ >>> 0
   const mp = makeIoctl(runtime.arena, id, command, argument)
-  const asker: Asker = { answer: () => {} }
+  const requester: Requester = { answer: () => {} }
   const answered = new Promise<unknown>((resolve, reject) => {
-    asker.answer = ({ error, value }) => (error === null ? resolve(value) : reject(error))
+    requester.answer = ({ error, value }) => (error === null ? resolve(value) : reject(error))
   })
   // Avoid an unhandled rejection: if sending the request fails, this promise is never awaited.
   answered.catch(() => {})
   const late = new Timer(() => {
     const error = new StackError('ERR_TIMED_OUT', `no module answered the request "${command}"`)
-    asker.answer({ error, value: null })
+    requester.answer({ error, value: null })
   })
-  const info = requesterModule(asker, id)
+  const info = requesterModule(requester, id)
   target.push(info)
   const own = target.instances().find(({ queue }) => queue.info === info)!.queue
   runtime.timers.arm(late, after(runtime.clock.now(), milliseconds(IOCTL_TIMEOUT_MS)))

@@ -1,6 +1,6 @@
 /** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
 
-import { undoInsert } from '../../stack/checks/fallen.ts'
+import { undoInsert } from '../../stack/checks/failed-instances.ts'
 import { changeInstance, noteOptions, openedWith } from '../../stack/checks/instance.ts'
 import { openSuccessor, takeOver } from '../../stack/checks/replace.ts'
 import type { LinkFilter } from '../../stack/inet/filter/module.ts'

@@ -84,11 +84,11 @@ export class SharedNodes {
    * @param keepDevices - faster, but only right if the namespaces are removed afterwards
    */
   async close(keepDevices = false): Promise<void> {
-    const lives = [...this.lives]
-    for (const incarnation of lives)
+    const incarnations = [...this.lives]
+    for (const incarnation of incarnations)
       if (keepDevices) incarnation.endWithNamespace()
       else incarnation.end('stop')
-    await Promise.all(lives.map(({ ended }) => ended))
+    await Promise.all(incarnations.map(({ ended }) => ended))
     this.faults.forget()
   }
 

@@ -24,7 +24,7 @@ const ONE_SOCKET = 1 << 8
 const FIRST_ROW = EPHEMERAL + 65_536
 
 /** The words of a row. `PLACE` has protocol and port, and is 0 in a free row. */
-const PLACE = 0
+const SLOT = 0
 const ADDRESS = 1
 const OWNER = 2
 const PROCESSOR = 3
@@ -85,7 +85,7 @@ export class PortTable implements PortClaims {
 
   take(claim: PortClaim, open: (port: number) => number): () => void {
     const row = this.locked(() => this.add(claim, open))
-    return once(() => Atomics.sub(this.words, ROWS_AT + Atomics.exchange(this.words, row + PLACE, 0), 1))
+    return once(() => Atomics.sub(this.words, ROWS_AT + Atomics.exchange(this.words, row + SLOT, 0), 1))
   }
 
   has(protocol: PortClaim['protocol'], port: number): boolean {
@@ -143,27 +143,27 @@ export class PortTable implements PortClaims {
     // An attached program has a name of its own for each such listener.
     while (owner > 0 && own.includes(ordinal)) ordinal++
     const same = rows.find(row => words[row + ORDINAL] === ordinal)
-    return { ordinal, port: same === undefined ? 0 : words[same + PLACE]! & 0xffff }
+    return { ordinal, port: same === undefined ? 0 : words[same + SLOT]! & 0xffff }
   }
 
   private rowsAt(slot: number, address: number): number[] {
     const { words } = this
     const overlaps = (its: number): boolean =>
       its === address || its === ANY_ADDRESS || address === ANY_ADDRESS
-    return this.rows(row => words[row + PLACE] === slot && overlaps(words[row + ADDRESS]!))
+    return this.rows(row => words[row + SLOT] === slot && overlaps(words[row + ADDRESS]!))
   }
 
   private rows(matches: (row: number) => boolean): number[] {
     const { words } = this
     const found: number[] = []
     for (let row = FIRST_ROW; row < words[END]!; row += ROW_WORDS)
-      if (words[row + PLACE] !== 0 && matches(row)) found.push(row)
+      if (words[row + SLOT] !== 0 && matches(row)) found.push(row)
     return found
   }
 
   private freeRow(): number {
     const { words } = this
-    for (let row = FIRST_ROW; row < words.length; row += ROW_WORDS) if (words[row + PLACE] === 0) return row
+    for (let row = FIRST_ROW; row < words.length; row += ROW_WORDS) if (words[row + SLOT] === 0) return row
     throw new StackError('ERR_NO_BUFFERS', `the threads of this node have ${CLAIMS_MAX} ports open`, {
       hint: 'close listeners or UDP sockets that you no longer need',
     })

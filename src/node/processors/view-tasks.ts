@@ -1,7 +1,7 @@
 /** Every processor reports about itself and takes part in each change, so that people see one node. */
 
 import type { ConnectionChoice } from '../../stack/base/address/connection-choice.ts'
-import { isStopper, takeOff } from '../../stack/checks/fallen.ts'
+import { isStopper, takeOff } from '../../stack/checks/failed-instances.ts'
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
@@ -27,7 +27,7 @@ import { applySettings } from '../running/apply-settings.ts'
 import { processorTask } from '../tasks/tasks.ts'
 import type { LinkUseRequest } from '../watch/link-use.ts'
 import { JointChanges } from './changes.ts'
-import { JointCaptures } from './joint-captures.ts'
+import { MergedCaptures } from './merged-captures.ts'
 import { asJson, isCommon, type NodeShare } from './node-share.ts'
 import { serveReadings } from './readings.ts'
 
@@ -38,7 +38,7 @@ interface ModuleFileRequest {
 }
 
 /** An instance that threw. Labels shift when one leaves, so `among` counts the instances of its module on the stream. */
-interface FallenInstance {
+interface FailedInstance {
   readonly index: number
   readonly stream: string
   readonly module: string
@@ -62,7 +62,7 @@ export const LINK_NAMES = processorTask<void, string[]>('view.link-names')
 export const LINK_USE = processorTask<LinkUseRequest, StreamUse[] | null>('view.link-use')
 export const STALLS = processorTask<StallRequest>('view.stalls')
 export const RESET_TCP = processorTask<ConnectionChoice, number>('view.reset-tcp')
-const FALLEN = processorTask<FallenInstance>('view.fallen')
+const FAILED = processorTask<FailedInstance>('view.fallen')
 
 export const streamNamed = ({ node }: NodeShare, name: string): Stream | undefined =>
   [...node.runtime.streams].find(stream => stream.name === name)
@@ -78,7 +78,7 @@ export function serveView(share: NodeShare) {
   const { node, processors } = share
   const { runtime } = node
   const changes = new JointChanges(share)
-  const captures = new JointCaptures(share)
+  const captures = new MergedCaptures(share)
   runtime.siblings = {
     index: processors.index,
     number: name => processors.shared.number(name),
@@ -109,7 +109,7 @@ export function serveView(share: NodeShare) {
   return { changes, captures, ...plumbingChanges(share, changes, captures), ...filterChanges(share, changes) }
 }
 
-function plumbingChanges(share: NodeShare, changes: JointChanges, captures: JointCaptures) {
+function plumbingChanges(share: NodeShare, changes: JointChanges, captures: MergedCaptures) {
   const { runtime } = share.node
   const read = ({ file, directory, allowsOlder }: ModuleFileRequest) =>
     share.modules.read(file, directory, allowsOlder)
@@ -183,7 +183,7 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
   const { node, processors } = share
   const takeOffOnAll = changes.define(
     'fault',
-    ({ stream: name, module, label, among, reason, place }: FallenInstance) => ({
+    ({ stream: name, module, label, among, reason, place }: FailedInstance) => ({
       commit: (): boolean => {
         const stream = streamNamed(share, name)
         const same = stream === undefined ? [] : instancesOf(stream, module)
@@ -195,22 +195,22 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
       },
     }),
   )
-  const follow = async (fallen: FallenInstance): Promise<void> => {
-    const { index, label, stream } = fallen
-    if ((await takeOffOnAll(fallen)).some(({ result }) => result))
+  const follow = async (failed: FailedInstance): Promise<void> => {
+    const { index, label, stream } = failed
+    if ((await takeOffOnAll(failed)).some(({ result }) => result))
       node.events.add(
         'warn',
         'plumbing.taken-off',
         `${label} on ${stream} threw on thread ${index}, and was removed on all threads`,
       )
   }
-  processors.handle(FALLEN, follow)
+  processors.handle(FAILED, follow)
   return (read, reason = 'it threw on another thread', place = null) => {
     const { stream, info } = read
     if (!isCommon(stream)) return
     const same = instancesOf(stream, info.name)
     const label = same.find(({ queue }) => queue === read)?.label ?? info.name
-    const fallen = {
+    const failed = {
       index: processors.index,
       stream: stream.name,
       module: info.name,
@@ -220,6 +220,6 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
       place,
     }
     // It fails only if a processor has ended or hangs, which has its own event.
-    ;(processors.index === 0 ? follow(fallen) : processors.call(0, FALLEN, fallen)).catch(() => {})
+    ;(processors.index === 0 ? follow(failed) : processors.call(0, FAILED, failed)).catch(() => {})
   }
 }

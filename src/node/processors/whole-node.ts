@@ -43,7 +43,7 @@ import type { ProcessorTask } from '../tasks/tasks.ts'
 import type { TapOptions } from '../watch/event-tap.ts'
 import type { LinkUseRequest } from '../watch/link-use.ts'
 import { bounded, type ChangeResults } from './changes.ts'
-import { JointWatch, serveWatches } from './joint-watch.ts'
+import { MergedWatch, serveWatches } from './merged-watch.ts'
 import type { NodeShare } from './node-share.ts'
 import { OtherReadings, type ProcessorReadings, type ReadingTopic, readOwn } from './readings.ts'
 import { uniteNetworks, uniteParts, uniteStream, uniteStreams } from './unite.ts'
@@ -203,8 +203,8 @@ export class WholeNode {
   }
 
   /** Begins a watch on the other processors. */
-  watch(options: TapOptions): JointWatch {
-    return new JointWatch(this.share, this.nextId++, options)
+  watch(options: TapOptions): MergedWatch {
+    return new MergedWatch(this.share, this.nextId++, options)
   }
 
   async changeFilter(request: FilterRequest): Promise<void> {

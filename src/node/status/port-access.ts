@@ -62,7 +62,7 @@ function callersAt(stream: Stream): readonly string[] {
   return [...ownCallers(isOnKernel(stream)), ...(gate.hasMembers ? ['its members'] : []), ...gate.from]
 }
 
-function placeOf(
+function endpointOf(
   stream: Stream,
   { address, port }: SocketName,
 ): Pick<PortAccess, 'kernel' | 'address' | 'port'> {
@@ -82,13 +82,13 @@ function openPorts(stream: Stream): PortAccess[] {
     const own = ownProtocol(stream)
     return local === null || remote !== null
       ? []
-      : [{ ...open, protocol: 'udp', ...placeOf(stream, local), ...own }]
+      : [{ ...open, protocol: 'udp', ...endpointOf(stream, local), ...own }]
   }
   if (kindOfStream(stream) !== 'listener') return []
   const own = ownProtocol(stream)
   const endpoint = {
     protocol: 'tcp',
-    ...placeOf(stream, (stream.driverState as ListeningEnd).local),
+    ...endpointOf(stream, (stream.driverState as ListeningEnd).local),
     ...own,
   } as const
   const sealed = sealedListeners

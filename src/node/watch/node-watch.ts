@@ -35,7 +35,7 @@ export const unsampledKey = (node: string): string => `unsampled ${node}`
 /** The probes of a node's further processors. Each method adds their results to that of the first, and never rejects. */
 export interface OtherProbes {
   read(own: ProbeReading): Promise<ProbeReading>
-  look(own: PlumbingSnapshot): Promise<PlumbingSnapshot>
+  snapshot(own: PlumbingSnapshot): Promise<PlumbingSnapshot>
   close(): void
 }
 
@@ -110,9 +110,9 @@ export class NodeWatch {
   reportPlumbing(): void {
     if (this.isClosed) return
     this.report()
-    const own = this.probe.look()
+    const own = this.probe.snapshot()
     if (this.others === null) this.passPlumbing(own)
-    else void this.others.look(own).then(all => this.passPlumbing(all))
+    else void this.others.snapshot(own).then(all => this.passPlumbing(all))
   }
 
   /** Begins or ends the tapping of packets. Further processors keep the setting with which the watch began. */

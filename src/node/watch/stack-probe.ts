@@ -105,7 +105,7 @@ export class StackProbe implements StackWatcher {
   }
 
   /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each look, and estimates the rest. */
-  look(): PlumbingSnapshot {
+  snapshot(): PlumbingSnapshot {
     const { links } = this
     const { runtime } = this.stack
     this.lookedUs = runtime.clock.now()

@@ -120,7 +120,7 @@ export function limitOf(evidence: LimitEvidence): TcpLimit {
   const rate = toUs > fromUs ? Math.round((bytes * 8e6) / (toUs - fromUs)) : 0
   const during = queues.filter(({ us }) => us >= fromUs && us <= toUs)
   const rttUs = Math.max(...[own, peer].map(end => end.at(-1)?.rttUs ?? 0))
-  const wayOf = (
+  const directionOf = (
     from: readonly ConnectionEntry[],
     to: readonly ConnectionEntry[],
     bytes: number,
@@ -129,8 +129,8 @@ export function limitOf(evidence: LimitEvidence): TcpLimit {
     const delivery = { from: from[0]?.node, to: to[0]?.node, ports: portsOf(from[0], to[0]), bytes, rttUs }
     return known ? knownQueues(known, delivery, outline) : queuesOnPath(during, delivery, outline)
   }
-  const way = wayOf(sender, receiver, bytes, ways?.data)
-  const [ackQueue] = wayOf(receiver, sender, 0, ways?.acks)
+  const way = directionOf(sender, receiver, bytes, ways?.data)
+  const [ackQueue] = directionOf(receiver, sender, 0, ways?.acks)
   const hasEnded = [own, peer].some(end => end.at(-1)?.state === 'CLOSED')
   const isReported =
     (outline?.mode !== 'netns' && !ways) ||

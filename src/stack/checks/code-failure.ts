@@ -52,11 +52,11 @@ export const traceOf = (error: unknown): string =>
 export function recordFailure(runtime: Recorder, fault: CodeFault, text: string | null): void {
   const { kind, module, stream } = fault
   const noun = nounOf(kind)
-  const hasNamesake = runtime.failures
+  const hasSameName = runtime.failures
     .list()
     .some(one => one.module === module && one.stream === stream && one.noun !== noun)
   runtime.counters['module-faults']++
-  noteCodeFailure(runtime, { ...fault, noun: noun ?? 'module' }, hasNamesake)
+  noteCodeFailure(runtime, { ...fault, noun: noun ?? 'module' }, hasSameName)
   listFailure(runtime, fault)
   if (text !== null)
     runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text)
@@ -114,18 +114,18 @@ export function endReplaced(
 
 /**
  * Tells only the verdict, which keeps a failure also after a fix or a dismissal.
- * @param hasNamesake - code of another kind has failed under the same name
+ * @param hasSameName - code of another kind has failed under the same name
  */
 export function noteCodeFailure(
   { deviations }: Pick<Recorder, 'deviations'>,
   failure: CodeFailure,
-  hasNamesake = false,
+  hasSameName = false,
 ): void {
   const { noun = 'module', module, stream, place, reason } = failure
   const at = place === null ? '' : ` at ${place}`
   deviations.note({
     kind: 'code',
-    place: `${stream}/${module}${hasNamesake ? ` (${noun})` : ''}`,
+    place: `${stream}/${module}${hasSameName ? ` (${noun})` : ''}`,
     count: 1,
     unit: 'failure',
     text: `of the ${noun} ${module} on ${stream}${at}: ${printable(reason.replaceAll(/\s*\n\s*/g, ' '))}`,

@@ -58,11 +58,13 @@ export function policyProblem(policy: unknown): string | null {
   return `onFault must be "remove" or "stop", not ${String(policy)}`
 }
 
-const isMeantAsPolicy = (key: string, value: unknown): boolean =>
+const isIntendedAsPolicy = (key: string, value: unknown): boolean =>
   /^on[-_]?faults?$/i.test(key) || (/fault|fail|error/i.test(key) && (value === 'stop' || value === 'remove'))
 
 function policyKeyProblem(definition: DefinitionMembers): string | null {
-  const key = Object.keys(definition).find(one => one !== 'onFault' && isMeantAsPolicy(one, definition[one]))
+  const key = Object.keys(definition).find(
+    one => one !== 'onFault' && isIntendedAsPolicy(one, definition[one]),
+  )
   return key === undefined
     ? policyProblem(definition['onFault'])
     : `there is no setting "${key}"; write onFault`
@@ -84,16 +86,16 @@ function strangerProblem(
   for (const member of unusedMembers(definition, hooks, knownKeys(kind), !!kind.isOpen)) {
     const { path, key, near, value, isMistake } = member
     if (ignored.includes(path)) continue
-    const meant = path.slice(0, -key.length) + near
-    if (meant in hooks && typeof value === 'function' && key.toLowerCase() === near!.toLowerCase())
-      if (!memberAt(definition, meant)) return `there is no hook "${path}"; write ${meant}`
+    const intended = path.slice(0, -key.length) + near
+    if (intended in hooks && typeof value === 'function' && key.toLowerCase() === near!.toLowerCase())
+      if (!memberAt(definition, intended)) return `there is no hook "${path}"; write ${intended}`
     const isOwn = Object.hasOwn(definition, path.split('.')[0]!)
     if (!kind.isOpen && isOwn) {
       const known = [...Object.keys(hooks), ...kind.settings].filter(one => one !== 'kind')
       return `unknown key "${key}"; ${near === null ? `known: ${known.join(', ')}` : `did you mean "${near}"?`}`
     }
     // A kind without this setting always stops the data.
-    if (isMeantAsPolicy(key, value) && !(key === 'onFault' && value === 'stop'))
+    if (isIntendedAsPolicy(key, value) && !(key === 'onFault' && value === 'stop'))
       return `a ${kind.noun} has no setting "${key}", because it passes nothing after a failure`
     // A class may have methods for other callers, but none that looks like a hook.
     if (isMistake || (isOwn && typeof value === 'function')) return unusedText(hooks, member)

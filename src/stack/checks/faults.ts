@@ -7,7 +7,7 @@ import { failIoctls, Head } from '../streams/stream-head.ts'
 import { type AnnouncingEnd, kindOfStream } from '../streams/stream-kinds.ts'
 import { recordInstanceFault, reportCloseFault } from './code-failure.ts'
 import { isByteStream, resetConnection } from './drain.ts'
-import { isOutdated, takeOff } from './fallen.ts'
+import { isOutdated, takeOff } from './failed-instances.ts'
 import { policyOf } from './instance.ts'
 
 const OUTCOMES = {

@@ -3,7 +3,7 @@ import { beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { buildMessage, type Packet } from '../packet/index.ts'
 import type { AnyModule } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
-import { fallenOn } from './fallen.ts'
+import { failedInstancesOn } from './failed-instances.ts'
 import { insertBetween, makeRig, type Rig } from './testing/probe.ts'
 import { makeTestRuntime } from './testing/runtime.ts'
 
@@ -36,9 +36,9 @@ it('lets a new version replace a packet module that has misused a packet outside
   rig.top.discard()
   expect(() => kept[0]!.drop('late')).toThrow('was used after')
   expect(failures()).toEqual([expect.stringMatching(/^mine: .*hold/)])
-  expect(fallenOn(rig.stream)).toEqual([q])
+  expect(failedInstancesOn(rig.stream)).toEqual([q])
   insertBetween(rig, pass)
-  expect([fallenOn(rig.stream), rig.stream.modules]).toEqual([[], ['probe', 'mine']])
+  expect([failedInstancesOn(rig.stream), rig.stream.modules]).toEqual([[], ['probe', 'mine']])
 })
 
 it('takes a failure as the copy of 0.7.0 reports it', () => {

@@ -7,7 +7,7 @@ import type { Stream } from '../streams/stream.ts'
 import { callModule } from '../streams/supervisor.ts'
 import { admit } from './declaration.ts'
 import { drain, moveQueued, resetConnection } from './drain.ts'
-import { fallenOn, forgetFallen, standingAbove } from './fallen.ts'
+import { failedInstancesOn, forgetFailed, standingAbove } from './failed-instances.ts'
 import { watchLoss } from './held-data.ts'
 import { instanceOf, noteOptions, notePolicy } from './instance.ts'
 import { locateOpenError } from './open-error.ts'
@@ -42,13 +42,13 @@ export function openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
 /** Replaces the instance `old` with its successor, and closes `old`. Messages on the old queues go to the successor. */
 export function takeOver(old: AnyQueue, read: AnyQueue): void {
   const { stream } = old
-  const hasFallen = fallenOn(stream).includes(old)
-  if (old.removed && !hasFallen) return dismiss(read)
+  const hasFailed = failedInstancesOn(stream).includes(old)
+  if (old.removed && !hasFailed) return dismiss(read)
   const above = standingAbove(old)
-  place(read, (hasFallen ? above : old).other.next!.other, above)
-  if (closeInFavourOf(old, read, hasFallen))
+  place(read, (hasFailed ? above : old).other.next!.other, above)
+  if (closeInFavourOf(old, read, hasFailed))
     resetConnection(stream, `the module ${old.info.name} was replaced while it held data`)
-  if (hasFallen) forgetFallen(stream, one => one === old)
+  if (hasFailed) forgetFailed(stream, one => one === old)
   plumbingChanged(stream)
 }
 

@@ -9,7 +9,7 @@ import { checkSent, handOn } from './calls/sent.ts'
 import { checkResult } from './code-failure.ts'
 import { admit, mustBePolicy } from './declaration.ts'
 import { drain, resetConnection } from './drain.ts'
-import { forgetFailures, forgetFallen, replaceFallen, stopperOf } from './fallen.ts'
+import { forgetFailed, forgetFailures, replaceFailed, stopperOf } from './failed-instances.ts'
 import { closeFault, moduleFault } from './faults.ts'
 import { watchLoss } from './held-data.ts'
 import { noteOptions, notePolicy } from './instance.ts'
@@ -19,7 +19,7 @@ import { locateOpenError } from './open-error.ts'
 
 export class Checks implements StreamSupervisor {
   readonly offered = checkSent
-  readonly inserted = replaceFallen
+  readonly inserted = replaceFailed
   readonly closeFault = closeFault
   private readonly leaks = new LeakWatch()
   private readonly runtime: Runtime
@@ -68,7 +68,7 @@ export class Checks implements StreamSupervisor {
     return () => {
       if (hasLost())
         resetConnection(stream, `the module ${info.name} was removed while it held data`, isClosing)
-      if (!isClosing) forgetFallen(stream, one => stopperOf(one) === read)
+      if (!isClosing) forgetFailed(stream, one => stopperOf(one) === read)
     }
   }
 

@@ -50,7 +50,7 @@ const FRAMES_MAX = 16
 /** Maximum notes processed per batch. */
 const NOTES_MAX = 4
 // Offsets in each frame's entry, which follows the note's header: place (file and slot), frame number, frame size.
-const PLACE = 0
+const SLOT = 0
 const NUMBER = 4
 const SIZE = 8
 export const ENTRY_BYTES = 12
@@ -318,7 +318,7 @@ function writeService(q: Queue<Bypass>): void {
 
 export function addEntry(note: UniqueMblk, slot: number, number: number, size: number): void {
   const { bytes } = note.dblk
-  putI32le(bytes, note.wptr + PLACE, slot)
+  putI32le(bytes, note.wptr + SLOT, slot)
   putI32le(bytes, note.wptr + NUMBER, number)
   putI32le(bytes, note.wptr + SIZE, size)
   note.wptr += ENTRY_BYTES
@@ -348,7 +348,7 @@ export function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
 function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
   const { counters, memories, out, outgoing } = q.state
   const size = messageBytes(mp)
-  let slotIndex = placeOf(memories, mp)
+  let slotIndex = slotOf(memories, mp)
   let number: number
   if (slotIndex >= 0) {
     number = passOn(memories, slotIndex, mp)
@@ -392,7 +392,7 @@ function fill(q: Queue<Bypass>, slot: number, mp: Mblk): void {
  * slot, except for its first headers.
  * @returns -1 otherwise
  */
-function placeOf(memories: Memories, mp: Mblk): number {
+function slotOf(memories: Memories, mp: Mblk): number {
   const body = mp.cont ?? mp
   const { dblk } = body
   if (dblk.freeRoutine !== memories.release || dblk.ref !== 1 || body.cont !== null) return -1
@@ -472,7 +472,7 @@ function takeFrames(q: Queue<Bypass>, note: Mblk): void {
   const { bytes, wptr } = note
   let lastWaiting: Mblk | null = null
   for (let at = note.rptr + ETHERNET_HEADER_SIZE; at + ENTRY_BYTES <= wptr; at += ENTRY_BYTES) {
-    const mp = takeFrame(q, i32le(bytes, at + PLACE), i32le(bytes, at + NUMBER), i32le(bytes, at + SIZE))
+    const mp = takeFrame(q, i32le(bytes, at + SLOT), i32le(bytes, at + NUMBER), i32le(bytes, at + SIZE))
     if (mp !== null) lastWaiting = offer(q, mp, lastWaiting)
   }
   putBack(q, lastWaiting)

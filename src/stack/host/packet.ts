@@ -48,7 +48,7 @@ export interface PacketDevice extends TunDevice {
   readonly mtu: number
 }
 
-const NOBODY: MacAddress = { high: 0, low: 0 }
+const ZERO_MAC: MacAddress = { high: 0, low: 0 }
 
 const ADVICE: Advice = {
   EPERM: {
@@ -79,7 +79,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
     widenReceiveBuffer(shim, fd, BUFFER_BYTES)
     orThrow(shim.packetOption(fd, SOL_PACKET, PACKET_AUXDATA, 1), `receive the VLAN tags of ${name}`)
     const hasHeader = shim.packetOption(fd, SOL_PACKET, PACKET_VNET_HDR, 1) === 0
-    const { high, low } = parseMac(options.mac ?? '') ?? NOBODY
+    const { high, low } = parseMac(options.mac ?? '') ?? ZERO_MAC
     const whose = options.mac === undefined ? PACKET_MR_PROMISC : PACKET_MR_UNICAST
     orThrow(shim.packetJoin(fd, index, whose, high, low), `receive on ${name}`)
     orThrow(shim.packetJoin(fd, index, PACKET_MR_ALLMULTI, 0, 0), `receive groups on ${name}`)

@@ -12,7 +12,7 @@ export interface CallerUpdate {
   readonly outside?: string | undefined
 }
 
-const NOBODY: readonly string[] = []
+const NO_CALLERS: readonly string[] = []
 /** So many fit into a frame. The hosts of a longer list are refused with the line to add. */
 const FROM_MAX = 1_000
 
@@ -21,7 +21,7 @@ const fitting = (from: Callers): Callers => (from === 'anyone' ? from : from.sli
 /** The node's side, for one program. */
 export class CallerTeller {
   private readonly runtime: Runtime
-  private reported: Callers = NOBODY
+  private reported: Callers = NO_CALLERS
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -29,7 +29,7 @@ export class CallerTeller {
 
   /** @param ends - of a connection that the program gets */
   news(ends?: Ends): CallerUpdate {
-    const from = nodeCallers.get(this.runtime)?.from() ?? NOBODY
+    const from = nodeCallers.get(this.runtime)?.from() ?? NO_CALLERS
     const isNew = from !== this.reported
     this.reported = from
     const outside = ends && relayedCallers.get(this.runtime)?.({ protocol: 'tcp', ...ends })
@@ -41,12 +41,12 @@ const keyOf = ({ local, remote }: Ends): string => `${remote.address} ${remote.p
 
 /** The program's side. */
 export class ReceivedCallers {
-  private from: Callers = NOBODY
+  private from: Callers = NO_CALLERS
   /** An entry stays until the next connection with its ports, since a server may read calls after the close. */
   private readonly strangers = new Map<string, string>()
 
   constructor(runtime: Runtime) {
-    nodeCallers.set(runtime, { from: () => this.from, addresses: () => NOBODY })
+    nodeCallers.set(runtime, { from: () => this.from, addresses: () => NO_CALLERS })
     relayedCallers.set(runtime, ends => (ends.protocol === 'tcp' && this.strangers.get(keyOf(ends))) || null)
   }
 

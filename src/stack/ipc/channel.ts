@@ -57,7 +57,7 @@ export interface Channel {
   /** Sends queued frames and reads incoming ones. This is the service procedure of the channel's stream. */
   serve(): void
   /** Makes {@link serve} check whether it can receive or send, for callers that cannot wait for the event loop. */
-  look(): void
+  recheck(): void
   /**
    * Stops or resumes receiving, so that the sender has to wait. A paused channel still detects that the other process
    * ended.

@@ -115,7 +115,7 @@ class Client implements IpcClient, Leaver {
   leave(): void {
     const { channel } = this
     this.closeStreams()
-    channel.look()
+    channel.recheck()
     // Serve twice, to read and then to send, because the program may be exiting from within the run queue.
     channel.serve()
     channel.serve()

@@ -175,8 +175,8 @@ export class MappedChannel implements Channel, ChannelUser {
     if (!this.closed) qenable(this.q)
   }
 
-  look(): void {
-    this.bell.look()
+  recheck(): void {
+    this.bell.recheck()
     if (!this.closed) qenable(this.q)
   }
 

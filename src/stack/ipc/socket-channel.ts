@@ -180,7 +180,7 @@ export class SocketChannel implements Channel {
     this.wake()
   }
 
-  look(): void {
+  recheck(): void {
     if (!this.closed) this.wake()
   }
 

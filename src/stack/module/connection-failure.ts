@@ -3,7 +3,7 @@
 import type { ErrorCode } from '../base/errors.ts'
 import { recordInstanceFault } from '../checks/code-failure.ts'
 import { resetConnection } from '../checks/drain.ts'
-import { standingAbove } from '../checks/fallen.ts'
+import { standingAbove } from '../checks/failed-instances.ts'
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'

@@ -10,7 +10,7 @@ import { declareCounters, plainCounters, TALLY } from '../base/counter-classes.t
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
 import { type Call, misuse } from '../checks/calls/misuse.ts'
-import { isStopper } from '../checks/fallen.ts'
+import { isStopper } from '../checks/failed-instances.ts'
 import { HookRunner } from '../checks/runner.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -92,7 +92,7 @@ const unchanged: ByteConverter<unknown> = (bytes, send) => {
   return bytes.length
 }
 
-const wayOf = (q: AnyQueue): 'up' | 'down' => (q.isRead ? 'up' : 'down')
+const directionOf = (q: AnyQueue): 'up' | 'down' => (q.isRead ? 'up' : 'down')
 
 const isEnd = (q: AnyQueue, mp: Mblk | null): boolean =>
   mp !== null && primitiveOf(mp) === (q.isRead ? ORDREL_IND : ORDREL_REQ)
@@ -315,7 +315,7 @@ export class ConnectionInstance<S> {
   }
 
   private makeSend(q: AnyQueue): (bytes: Uint8Array) => void {
-    const flow = this.progress[wayOf(q)]
+    const flow = this.progress[directionOf(q)]
     const send = (bytes: Uint8Array, ...more: unknown[]): void => {
       if (flow.output) flow.output.push(this.copy(q, send, bytes, more))
       else this.failByBug(q, withSite(this.definition, misuse(send, null, LATE_SEND)))
@@ -357,7 +357,7 @@ export class ConnectionInstance<S> {
   /** Adds data to the unused bytes, and passes other messages on. @param mp - consumed */
   private accept(q: AnyQueue, mp: Mblk): void {
     const { progress } = this
-    const flow = progress[wayOf(q)]
+    const flow = progress[directionOf(q)]
     if (mp.type !== M_DATA) {
       if (!isEnd(q, mp)) return putnext(q, mp)
       this.end(q)
@@ -368,7 +368,7 @@ export class ConnectionInstance<S> {
 
   /** Reports the end of one direction to the module, once: by `isLast` or by its function for the end. */
   private end(q: AnyQueue): void {
-    const way = wayOf(q)
+    const way = directionOf(q)
     const flow = this.progress[way]
     if (flow.isEnded) return
     this.convert(q, true)
@@ -381,7 +381,7 @@ export class ConnectionInstance<S> {
 
   /** Sends one message: of one received record, or of all written ones. @returns whether bytes were used */
   private convert(q: AnyQueue, isLast: boolean): boolean {
-    const way = wayOf(q)
+    const way = directionOf(q)
     const flow = this.progress[way]
     const converter = this.definition[way]
     if (flow.unused.length === 0) return false
@@ -409,7 +409,7 @@ export class ConnectionInstance<S> {
   /** Calls a function of the module, and passes its output on as one message. */
   private call(q: AnyQueue, hook: string, sender: ByteSender<S> | undefined): void {
     if (!sender || this.progress.hasFailed) return
-    const way = wayOf(q)
+    const way = directionOf(q)
     const flow = this.progress[way]
     const outer = flow.output
     const output = q.isRead ? [] : this.progress.unsent
@@ -432,7 +432,7 @@ export class ConnectionInstance<S> {
     if (size === 0 || this.progress.hasFailed) return
     const mp = messageOfParts(q.stream.runtime.arena, parts)
     if (mp === null) return this.fail(q, new StackError('ERR_NO_BUFFERS', `${q.info.name}: no block is left`))
-    this.counters[`${wayOf(q)}-out`] += size
+    this.counters[`${directionOf(q)}-out`] += size
     putnext(q, mp)
   }
 

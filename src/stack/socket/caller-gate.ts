@@ -86,7 +86,7 @@ export function clientAt(runtime: Runtime, { remote, local }: SocketEnds): Forwa
 export const ALL_HOSTS: readonly string[] = ['0.0.0.0/0', '::/0']
 
 export const NOT_ADMITTED = 'does not admit the host'
-const NOBODY: readonly string[] = []
+const NO_CALLERS: readonly string[] = []
 
 /** A gate logs this many different callers in a period, each once. */
 const LOGGED_MAX = 8
@@ -182,7 +182,7 @@ export class CallerGate {
     const { runtime } = this.host
     const own = this.options.from
     if (own === 'anyone' || own?.includes(DEFAULT_CALLERS) === false) return own
-    const usual = trustOf(runtime) === null ? (nodeCallers.get(runtime)?.from() ?? NOBODY) : 'anyone'
+    const usual = trustOf(runtime) === null ? (nodeCallers.get(runtime)?.from() ?? NO_CALLERS) : 'anyone'
     if (own === undefined || usual === 'anyone') return usual
     if (this.joined?.usual !== usual)
       this.joined = { usual, all: [...own.filter(one => one !== DEFAULT_CALLERS), ...usual] }
@@ -205,12 +205,12 @@ export class CallerGate {
   }
 
   private isOfNode(caller: IpAddress): boolean {
-    return isAmong(nodeCallers.get(this.host.runtime)?.addresses() ?? NOBODY, caller)
+    return isAmong(nodeCallers.get(this.host.runtime)?.addresses() ?? NO_CALLERS, caller)
   }
 
   /** The node's `from` does not count: it holds the lab's subnets, whose numbers mean other hosts outside. */
   private refusalOfRelayed(address: string): StackError | null {
-    const { noun, from = NOBODY } = this.options
+    const { noun, from = NO_CALLERS } = this.options
     if (from === 'anyone' || isListed(from, address)) return null
     return this.refusal(
       `${address} outside`,

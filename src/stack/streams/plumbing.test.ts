@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { StackError } from '../base/errors.ts'
 import { microseconds } from '../base/time.ts'
-import { isStopper } from '../checks/fallen.ts'
+import { isStopper } from '../checks/failed-instances.ts'
 import { numberedPacket, packetNumber } from '../checks/testing/packets.ts'
 import { insertBetween, makeRig, type Rig } from '../checks/testing/probe.ts'
 import { makeTestRuntime } from '../checks/testing/runtime.ts'

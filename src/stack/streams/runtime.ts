@@ -252,7 +252,7 @@ export class Runtime {
    */
   nextTurn(budget?: number): boolean {
     if (this.failed.length > 0) this.reclaim()
-    if (this.recent[0]! >= this.memory.lookAt) this.lookAtMemory()
+    if (this.recent[0]! >= this.memory.checkAt) this.checkMemory()
     if (this.rights.isDue(this.recent[0]!)) this.rights.expire(this.recent[0]! as Instant)
     // Handle input first, so that no timeout fires for a reply that has already arrived.
     this.scheduler.run(budget)
@@ -297,8 +297,8 @@ export class Runtime {
     this.wake()
   }
 
-  private lookAtMemory(): void {
-    const text = this.memory.look(this.recent[0]!)
+  private checkMemory(): void {
+    const text = this.memory.check(this.recent[0]!)
     if (text !== null) this.event('warn', 'memory.full', text)
     this.drops.poll()
     this.supervisor.watch(this.recent[0]!)

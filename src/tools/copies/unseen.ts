@@ -31,7 +31,7 @@ type OriginOf = (
 
 export function unseenIn(rows: readonly CountedRow[], originOf: OriginOf, payloadBytes = 0): UnseenCopies[] {
   /** @returns null for a use by Node or Putnext, which the user cannot change */
-  const placeOf = (kind: UnseenKind, details: readonly string[]): readonly string[] | null => {
+  const locationOf = (kind: UnseenKind, details: readonly string[]): readonly string[] | null => {
     if (kind !== 'webassembly' && kind !== 'shared-memory') return details
     const origin = originOf(['script', kind, ...details])
     return origin?.kind === 'program' ? [`${origin.file}:${origin.line}`] : null
@@ -41,7 +41,7 @@ export function unseenIn(rows: readonly CountedRow[], originOf: OriginOf, payloa
   for (const { key, bytes } of rows) {
     if (key[0] !== 'unseen') continue
     const [, kind, ...details] = key
-    const place = placeOf(kind, details)
+    const place = locationOf(kind, details)
     if (place === null) continue
     if (kind === 'files' && bytes < leastBytes) continue
     const where = [...new Set([...(found.get(kind)?.where ?? []), ...place])].sort()

@@ -98,8 +98,9 @@ function drawPlots(
     const svg = cdfSvg(curves, [pooled, ...notes])
     drawn.push({ title: 'CDF', section: SECTIONS[0], rank: 2, file: `${CDF_NAME}.svg`, svg, isZero: false })
   }
-  const placeOf = ({ section }: PagePlot): number => (section ? SECTIONS.indexOf(section) : SECTIONS.length)
-  return drawn.sort((a, b) => placeOf(a) - placeOf(b) || a.rank - b.rank)
+  const sectionRank = ({ section }: PagePlot): number =>
+    section ? SECTIONS.indexOf(section) : SECTIONS.length
+  return drawn.sort((a, b) => sectionRank(a) - sectionRank(b) || a.rank - b.rank)
 }
 
 function withIgnored(run: SweepRun, settings: readonly IgnoredSetting[]): SweepRun {

@@ -49,7 +49,7 @@ export class ConnectionReport {
     const connection = this.log.connections.get(name)
     if (connection === undefined) return null
     const secondsOf = (us: number): number => this.clock.secondsOf(us)
-    const { firstUs, lastUs } = this.lifeOf(connection)
+    const { firstUs, lastUs } = this.lifespanOf(connection)
     const [fromUs = firstUs, untilUs = Math.max(lastUs, firstUs + JUDGED_MIN_US)] =
       span?.map(seconds => this.clock.startUs + seconds * 1e6) ?? []
     const watched = watchedOf(connection)
@@ -75,7 +75,7 @@ export class ConnectionReport {
     }
   }
 
-  private lifeOf(connection: SampledConnection): { firstUs: number; lastUs: number; hasEnded: boolean } {
+  private lifespanOf(connection: SampledConnection): { firstUs: number; lastUs: number; hasEnded: boolean } {
     const { samples } = watchedOf(connection)
     const closing = samples[samples.findLastIndex(one => !ENDED.test(one.state)) + 1]
     return {
@@ -88,7 +88,7 @@ export class ConnectionReport {
   /** Judges the seconds before a moment. A fault changes the limit, so soon after one it judges those that follow it. */
   private judge(connection: SampledConnection, us: number): ListedConnection {
     const { faults, outline, clock } = this
-    const { firstUs, lastUs, hasEnded } = this.lifeOf(connection)
+    const { firstUs, lastUs, hasEnded } = this.lifespanOf(connection)
     const nearestUs = Math.max(firstUs, Math.min(lastUs, us))
     const fault = faults.lastUntil(nearestUs)
     const calmUs = Math.max(firstUs, nearestUs - JUDGED_US, faults.samples[fault]?.us ?? firstUs)

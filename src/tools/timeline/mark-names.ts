@@ -5,7 +5,7 @@ import type { EventTable } from './event-table.ts'
 /** Names to which later marks can still refer. */
 const NAMES_KEPT = 65_536
 /** Marks that are kept for one name: the first, and the latest ones. */
-const NAMESAKES_MAX = 16
+const SAME_NAME_MAX = 16
 
 export class MarkNames {
   private readonly table: EventTable
@@ -21,7 +21,7 @@ export class MarkNames {
   add(name: string, id: number): void {
     const ids = this.ids.get(name)
     if (ids === undefined) return this.ids.set(name, [id])
-    if (ids.push(id) > NAMESAKES_MAX) ids.splice(1, 1)
+    if (ids.push(id) > SAME_NAME_MAX) ids.splice(1, 1)
     this.ids.set(name, ids)
   }
 

@@ -81,8 +81,8 @@ export class PacketCauses {
     const isRepeated = table.has(index, SENT_REPEATEDLY)
     this.followWay(index, sending, depth, isRepeated ? 'sent several times by' : 'sent by')
     if (sending < 0 || isRepeated || !this.own.has(index)) return
-    const tookUs = table.columns.us[index]! - table.columns.us[sending]!
-    if (tookUs < LATE_US) return
+    const elapsedUs = table.columns.us[index]! - table.columns.us[sending]!
+    if (elapsedUs < LATE_US) return
     const { describer } = list.known
     const faults = list.noteFaults(
       describer.laneAt(sending),
@@ -92,7 +92,7 @@ export class PacketCauses {
       depth,
       false,
     )
-    if (faults.length > 0) this.fate.push(`It took ${msText(tookUs)}, during ${quoted(faults)}.`)
+    if (faults.length > 0) this.fate.push(`It took ${msText(elapsedUs)}, during ${quoted(faults)}.`)
   }
 
   private followWay(index: number, earlier: number, depth: number, link: string): void {

@@ -11,7 +11,7 @@ it('a node is unhealthy while it runs and lacks a program, also after a start th
     problem = now
     const faults = fault === undefined ? [] : [played(0, fault)]
     health.see(faults)
-    timeline.add([...faults, ...health.look(0)])
+    timeline.add([...faults, ...health.poll(0)])
     return Object.entries(timeline.moment().nodes['n1']!.roles).flat().join(' ')
   }
   expect([step('a'), step('a', 'kill n1'), step('a'), step(null, 'start n1')]).toEqual(['', '', '', ''])

@@ -61,7 +61,7 @@ export class HealthFollower {
   }
 
   /** A problem counts once two looks have found it, since a fault ends the programs before it is reported. */
-  look(us: number): MarkEntry[] {
+  poll(us: number): MarkEntry[] {
     return this.nodes.flatMap(node => {
       if (this.dead.has(node)) return []
       const problem = this.problemOf(node)?.replace(/\s+/g, ' ').slice(0, REASON_MAX)
@@ -82,7 +82,7 @@ export class HealthFollower {
 
   async run(take: EntrySink, signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await delay(POLL_MS, null, { signal }).catch(() => {})) {
-      const marks = this.look(hostNowUs())
+      const marks = this.poll(hostNowUs())
       if (marks.length > 0) take(marks)
     }
   }

@@ -6,7 +6,7 @@ import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/link-faul
 import { TRAFFIC_FAULT, type TrafficRecord, trafficFaults } from '../../lab/netns/traffic-journal.ts'
 import { type JournalEntry, type LifecycleState, readSummary } from '../../lab/state/journal.ts'
 import { JournalTail } from '../../lab/state/journal-tail.ts'
-import { lifeOf, type NodeIncarnation, stateOfIncarnation } from '../../lab/state/node-incarnation.ts'
+import { incarnationOf, type NodeIncarnation, stateOfIncarnation } from '../../lab/state/node-incarnation.ts'
 import { findLink, type Topology } from '../../lab/topology/topology.ts'
 import type { FaultEntry } from '../../node/watch/entries.ts'
 
@@ -130,7 +130,7 @@ export class JournalFaults {
     }
     const summary = readSummary(this.path)
     for (const { name } of this.topology.nodes) {
-      const incarnation = lifeOf(summary, name)
+      const incarnation = incarnationOf(summary, name)
       if (incarnation !== null) this.lives.set(name, incarnation)
     }
     return update

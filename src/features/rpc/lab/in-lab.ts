@@ -4,7 +4,7 @@ import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabModule, LabNode } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { tellsTransports } from '../../../stack/inet/filter/distinguishes-transports.ts'
+import { distinguishesTransports } from '../../../stack/inet/filter/distinguishes-transports.ts'
 import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
 import type { FilterHook } from '../../../stack/inet/filter/rules/rule-set.ts'
 import { transportKey } from '../transport-key.ts'
@@ -28,7 +28,7 @@ const LINK_HOOKS: readonly FilterHook[] = ['prerouting', 'input', 'output', 'pos
 /** Rules with a mistake count as none: the filter itself reports the mistake. */
 function tells(rules: unknown, hooks: readonly FilterHook[]): boolean {
   try {
-    return typeof rules === 'string' && tellsTransports(readCommands(rules, 'rules').rules, hooks)
+    return typeof rules === 'string' && distinguishesTransports(readCommands(rules, 'rules').rules, hooks)
   } catch (error) {
     if (error instanceof StackError) return false
     throw error

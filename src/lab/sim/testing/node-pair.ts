@@ -107,11 +107,11 @@ export class NodePair {
 
   /** Carries a frame of ARP or NDP. The cable answers for every address that the other node does not answer for. */
   private resolve(from: number, frame: Buffer): void {
-    const [asker, other] = [this.nodes[from]!, this.nodes[1 - from]!]
+    const [requester, other] = [this.nodes[from]!, this.nodes[1 - from]!]
     const proxy = proxyAnswer(frame, macOf(1 - from))
     const queue = this.resolutions ?? this.underWay
     if (proxy !== null && (this.sharesAddress || !other.stack.isLocal(addressOf(proxy.target))))
-      queue.push([asker, proxy.answer])
+      queue.push([requester, proxy.answer])
     else if (!this.sharesAddress) queue.push([other, frame])
   }
 

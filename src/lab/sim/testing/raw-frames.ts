@@ -30,13 +30,13 @@ export function packetOf(frame: Buffer): Buffer | null {
  * @returns the address that was asked for, and the answer; null for any other frame, such as a probe for duplicates
  */
 export function proxyAnswer(frame: Buffer, mac: Buffer): { target: Buffer; answer: Buffer } | null {
-  const asker = frame.subarray(6, TYPE_AT)
+  const requester = frame.subarray(6, TYPE_AT)
   if (frame.readUInt16BE(TYPE_AT) === wire.ETHERTYPE_ARP) {
     const [sender, target] = [ARP_SENDER_IP, ARP_TARGET_IP].map(at => frame.subarray(at, at + 4))
     if (frame[ARP_OPERATION] !== 1 || !sender!.some(Boolean) || sender!.equals(target!)) return null
     const fixed = frame.subarray(TYPE_AT, ARP_OPERATION)
     const parts = [
-      asker,
+      requester,
       mac,
       fixed,
       Buffer.of(2),
@@ -55,5 +55,5 @@ export function proxyAnswer(frame: Buffer, mac: Buffer): { target: Buffer; answe
   const body = Buffer.concat([Buffer.of(ADVERTISEMENT, 0, 0, 0, 0x60, 0, 0, 0), target, Buffer.of(2, 1), mac])
   const envelope = { source: target, destination: sender, protocol: wire.IPPROTO_ICMPV6, ports: null }
   const answer = wrap(envelope, withChecksum(body, 2, pseudoSum(envelope, body.length)))
-  return { target, answer: frameOf(answer, asker, mac) }
+  return { target, answer: frameOf(answer, requester, mac) }
 }

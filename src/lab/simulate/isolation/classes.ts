@@ -18,7 +18,7 @@ export function propertiesOf(object: object): Properties {
 export const isSame = (a: Version, b: Version): boolean =>
   !a === !b && Object.is(a?.value, b?.value) && a?.get === b?.get && a?.set === b?.set
 
-const place = (object: object, key: PropertyKey, version: Version): boolean =>
+const install = (object: object, key: PropertyKey, version: Version): boolean =>
   version ? defineProperty(object, key, version) : deleteProperty(object, key)
 
 const getters = new WeakSet<object>()
@@ -58,7 +58,7 @@ class DividedMember {
 
   /** Makes the running host's version the real property. */
   open(): void {
-    place(this.object, this.key, this.version())
+    install(this.object, this.key, this.version())
   }
 
   /** Takes the real property as the host's version. */
@@ -66,7 +66,7 @@ class DividedMember {
     const now = getOwnPropertyDescriptor(this.object, this.key)
     if (isSame(now, this.shared)) this.own.delete(incarnation)
     else this.own.set(incarnation, now)
-    place(this.object, this.key, this.accessor)
+    install(this.object, this.key, this.accessor)
   }
 
   private version(): Version {

@@ -25,7 +25,7 @@ const asWritten: Translator = (text, file) => {
 }
 
 /** Without a compiler, the removal of types may still be enough for a file. */
-const orAdvise: Translator = (text, file, isModule) => {
+const withAdvice: Translator = (text, file, isModule) => {
   try {
     cached(file, asWritten)
   } catch (error) {
@@ -125,7 +125,7 @@ export class ProgramSources {
     if (!this.usesCompiler(file)) return asWritten
     return this.canCompile.getOrInsertComputed(file, () => compilerFor(file) !== undefined)
       ? compileTypeScript
-      : orAdvise
+      : withAdvice
   }
 
   private find(written: string, from: string, how: LoadingCall, isCompiled: boolean): string {

@@ -9,7 +9,7 @@ const END = 1
 /** A bit for each place that was ever taken. */
 const TAKEN = 2
 const FIRST_ROW = TAKEN + (2 * 65_536) / 32
-const [PLACE, KEY, FD, USERS, ROW_WORDS] = [0, 1, 2, 3, 4]
+const [SLOT, KEY, FD, USERS, ROW_WORDS] = [0, 1, 2, 3, 4]
 
 /** One number for a protocol and a port. */
 export const portSlot = (isUdp: boolean, port: number): number => (isUdp ? 65_536 : 0) + port
@@ -33,7 +33,7 @@ export class PlaceholderTable {
   share(slot: number, fits: (key: number) => boolean): number {
     const { words } = this
     for (let row = FIRST_ROW; row < words[END]!; row += ROW_WORDS) {
-      if (words[row + PLACE] !== slot || words[row + USERS] === 0 || !fits(words[row + KEY]!)) continue
+      if (words[row + SLOT] !== slot || words[row + USERS] === 0 || !fits(words[row + KEY]!)) continue
       words[row + USERS]!++
       return row
     }
@@ -53,7 +53,7 @@ export class PlaceholderTable {
   }
 
   slotOf(row: number): number {
-    return this.words[row + PLACE]!
+    return this.words[row + SLOT]!
   }
 
   /** @returns the descriptor to close if this was the row's last user, or -1 */

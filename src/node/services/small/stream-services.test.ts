@@ -103,7 +103,8 @@ describe('service/small/stream-services', () => {
     let sent = 0
     const chunk = new Uint8Array(65_536)
     const go = (): void => {
-      for (let took = client.conn.write(chunk); took > 0; took = client.conn.write(chunk)) sent += took
+      for (let elapsed = client.conn.write(chunk); elapsed > 0; elapsed = client.conn.write(chunk))
+        sent += elapsed
     }
     client.conn.onWritable = go
     await until(() => client.connected)

@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { RETIRED_MAX } from '../../streams/mblk/arena.ts'
-import { isStopper } from '../fallen.ts'
+import { isStopper } from '../failed-instances.ts'
 import { moduleFault } from '../faults.ts'
 import * as s from '../index.ts'
 import type { ModuleSupervisor } from '../module-supervisor.ts'

@@ -1,7 +1,7 @@
 /** Guesses from a module's source whether it can change a packet. The answer decides only whether a note is shown. */
 
 const COMMENTS = /\/\*[\s\S]*?\*\/|(?<!:)\/\/.*/g
-const SIGNS = [
+const WRITE_PATTERNS = [
   // Methods of a packet
   /\.((set|remove|replace|insert)[A-Z\d]\w*|push[A-Z]\w*|popHeaders|reply|computeChecksum|writable|take)\(/,
   /\b(translateIp|fragmentPacket)\(/,
@@ -15,5 +15,5 @@ const SIGNS = [
 /** @param source - undefined if it is unknown */
 export function canChangePackets(source: string | undefined): boolean {
   const code = source?.replace(COMMENTS, '')
-  return code === undefined || SIGNS.some(sign => sign.test(code))
+  return code === undefined || WRITE_PATTERNS.some(sign => sign.test(code))
 }

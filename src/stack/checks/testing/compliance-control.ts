@@ -25,10 +25,10 @@ import { bothWays, flood } from './compliance-flow.ts'
 import { flat } from './messages.ts'
 
 /** Message types that no module knows: one ordinary and one high-priority. */
-const STRANGE_ORDINARY = 0x3e
-const STRANGE_URGENT = 0xbe
+const UNKNOWN_ORDINARY = 0x3e
+const UNKNOWN_URGENT = 0xbe
 
-function strange(bench: Bench, type: number): Mblk {
+function unknownMessage(bench: Bench, type: number): Mblk {
   const mp = allocb(bench.test.arena, 16)!
   mp.type = type
   for (let i = 0; i < 16; i++) mp.dblk.bytes[mp.wptr++] = 0xf0 + i
@@ -43,8 +43,8 @@ const dataCount = (first: Mblk | null): number => {
 
 export const controlCases: Readonly<Record<string, Check>> = {
   'messages of types it does not know pass on unchanged': bothWays((bench, { from, to }, direction) => {
-    for (const type of [STRANGE_ORDINARY, STRANGE_URGENT, M_CTL, M_SETOPTS, M_PROTO]) {
-      const mp = strange(bench, type)
+    for (const type of [UNKNOWN_ORDINARY, UNKNOWN_URGENT, M_CTL, M_SETOPTS, M_PROTO]) {
+      const mp = unknownMessage(bench, type)
       const sent = flat(mp).toString()
       from.send(mp)
       bench.settle()

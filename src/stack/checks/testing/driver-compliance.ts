@@ -61,7 +61,7 @@ interface DriverBench {
 }
 
 const FLOOD_MESSAGES = 30_000
-const STRANGE = [0x3e, 0xbe, M_CTL, M_PROTO, M_PCPROTO, M_IOCACK, M_IOCNAK] as const
+const UNKNOWN_TYPES = [0x3e, 0xbe, M_CTL, M_PROTO, M_PCPROTO, M_IOCACK, M_IOCNAK] as const
 
 /**
  * The cases that a driver must pass.
@@ -124,7 +124,7 @@ function refuses(make: (test: TestRuntime) => DriverUnderTest, bad: unknown): vo
 
 const cases: Readonly<Record<string, (bench: DriverBench) => void>> = {
   'messages of types that it does not send are answered or freed': ({ test, probe, settle }) => {
-    for (const type of STRANGE) {
+    for (const type of UNKNOWN_TYPES) {
       const mp = allocb(test.arena, 16)!
       mp.type = type
       for (let i = 0; i < 16; i++) mp.dblk.bytes[mp.wptr++] = 0xf0 + i

@@ -79,9 +79,9 @@ class SignalRelay {
   constructor(holder: GuestHelper) {
     this.holder = holder
     for (const name of PASSED) process.on(`SIG${name}`, this.onSignal)
-    holder.onReport = (signal, wentToGroup) => {
+    holder.onReport = (signal, wasSentToGroup) => {
       const isInGroup = processGroupOf(this.helper.programPid) === processGroupOf(process.pid)
-      if (wentToGroup === 0 || !isInGroup) this.pass(signal)
+      if (wasSentToGroup === 0 || !isInGroup) this.pass(signal)
       this.unanswered--
       setImmediate(() => this.followStop())
     }

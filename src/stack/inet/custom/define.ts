@@ -22,11 +22,11 @@ import {
   type ProtocolOptions,
   protocolHosts,
 } from '../../transport/custom.ts'
-import { isRival, refuseNamesake } from '../../transport/namesakes.ts'
+import { isRival, refuseDuplicateName } from '../../transport/duplicate-names.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
-import { placeOf, reportUnused } from './replacement.ts'
+import { replacedProtocol, reportUnused } from './replacement.ts'
 import type { SocketProtocolDefinition, SocketProtocolHandlers } from './socket-types.ts'
 import { SocketProtocol } from './sockets.ts'
 import type { ProtocolDefinition, ProtocolHandlers, TransportDefinition } from './types.ts'
@@ -208,7 +208,10 @@ function refuseConflict(
   const owner = owners.get(former)
   if (!owner || by === null || !isRival(owner, by)) return
   const hint = 'define it once for all links, or give the driver a "tunnel", which links can share'
-  refuseNamesake(former.definition, definition, hint, [` for ${owner.holderName}`, ` for ${by.holderName}`])
+  refuseDuplicateName(former.definition, definition, hint, [
+    ` for ${owner.holderName}`,
+    ` for ${by.holderName}`,
+  ])
 }
 
 function install(
@@ -227,7 +230,7 @@ function install(
   const owner = runtime.arena.running as ModuleSupervisor | null
   if (former !== undefined) refuseConflict(former, definition, owner)
   checkInstall(runtime, definition)
-  const replaced = placeOf(host, kind, definition)
+  const replaced = replacedProtocol(host, kind, definition)
   if (replaced === 'unused') return reportUnused(runtime, host.replace, definition)
   const options = optionsOf(definition, asked['options'])
   if (former !== undefined) {

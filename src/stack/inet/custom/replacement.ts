@@ -6,7 +6,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import type { ProtocolHost, Replaceable, Replacements } from '../../transport/custom.ts'
 import type { TransportDefinition } from './types.ts'
 
-const PLACES = [
+const REPLACEABLE = [
   { place: 'tcp', ip: IPPROTO_TCP, kind: 'transport', call: 'defineTransport' },
   { place: 'udp', ip: IPPROTO_UDP, kind: 'protocol', call: 'defineProtocol' },
 ] as const
@@ -31,14 +31,14 @@ function checkTcpHeader({
  * chosen another for the number
  * @throws StackError if the definition and the key `replace` disagree
  */
-export function placeOf(
+export function replacedProtocol(
   { replace, hasChosen, installed }: ProtocolHost,
   given: KindName,
   definition: Pick<TransportDefinition, 'name' | 'over'> & Partial<TransportDefinition>,
 ): Replaceable | 'unused' | null {
   const { name, over } = definition
-  const claimed = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)
-  const named = PLACES.find(({ place }) => replace[place] === name)
+  const claimed = REPLACEABLE.find(({ ip }) => 'ip' in over && over.ip === ip)
+  const named = REPLACEABLE.find(({ place }) => replace[place] === name)
   const wanted = named ?? claimed
   if (wanted === undefined) {
     if (!('udp' in over) || replace.udp === undefined || installed.has(replace.udp)) return null
@@ -72,7 +72,7 @@ export function reportUnused(
   replace: Replacements,
   { name, over }: Pick<TransportDefinition, 'name' | 'over'>,
 ): void {
-  const { place } = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)!
+  const { place } = REPLACEABLE.find(({ ip }) => 'ip' in over && over.ip === ip)!
   const running = replace[place] ?? `the built-in ${place.toUpperCase()}`
   const mayBeForgotten = replace[place] === undefined && Object.keys(replace).length > 0
   const text = `${name} does not run: the key "replace" does not name it, so the node uses ${running}`
@@ -84,6 +84,6 @@ export function replacementBy({
   name,
   over,
 }: Pick<TransportDefinition, 'name' | 'over'>): Replacements | undefined {
-  const found = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)
+  const found = REPLACEABLE.find(({ ip }) => 'ip' in over && over.ip === ip)
   return found && { [found.place]: name }
 }

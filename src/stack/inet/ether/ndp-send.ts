@@ -30,7 +30,7 @@ import { ROUTER_SOLICITATION, ROUTER_SOLICITATION_SIZE } from '../wire/router.ts
 import type { FrameLink } from './frame-link.ts'
 import { solicitedNode } from './solicited-node.ts'
 
-const NOBODY: AddressWords = [0, 0, 0, 0]
+const UNSPECIFIED: AddressWords = [0, 0, 0, 0]
 export const ALL_NODES: AddressWords = [0xff020000 | 0, 0, 0, 1]
 const ALL_ROUTERS: AddressWords = [0xff020000 | 0, 0, 0, 2]
 
@@ -49,7 +49,7 @@ export function sendSolicitation(
 ): void {
   const to = mac === null ? solicitedNode(target) : target
   const option = source === null ? 0 : NDP_SOURCE_MAC
-  send(link, source ?? NOBODY, to, mac ?? groupMac(to), NDP_SOLICITATION, 0, target, option)
+  send(link, source ?? UNSPECIFIED, to, mac ?? groupMac(to), NDP_SOLICITATION, 0, target, option)
   link.counters['ndp-solicitations-out']++
 }
 
@@ -100,7 +100,7 @@ export function sendRouterSolicitation(link: FrameLink, source: AddressWords | n
   if (source !== null)
     emitNdpMac(mp.dblk.bytes, mp.rptr + ROUTER_SOLICITATION_SIZE, NDP_SOURCE_MAC, link.mac.high, link.mac.low)
   mp.wptr += length
-  sendIcmp6(link, mp, source ?? NOBODY, ALL_ROUTERS, groupMac(ALL_ROUTERS))
+  sendIcmp6(link, mp, source ?? UNSPECIFIED, ALL_ROUTERS, groupMac(ALL_ROUTERS))
   link.counters['ndp-router-solicitations-out']++
 }
 

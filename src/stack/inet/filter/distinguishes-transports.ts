@@ -23,7 +23,7 @@ const namesTransport = (one: RuleStatement): boolean =>
   )
 
 /** Whether a rule that packets can reach from one of these hooks names a transport protocol or a port. */
-export function tellsTransports(rules: RuleSet, hooks: readonly FilterHook[]): boolean {
+export function distinguishesTransports(rules: RuleSet, hooks: readonly FilterHook[]): boolean {
   return [...rules.values()].some(table => {
     const bases = [...table.chains.values()].filter(({ base }) => base !== null && hooks.includes(base.hook))
     const reached = new Set(table.isDormant ? [] : bases)

@@ -356,7 +356,7 @@ class FlowCheck {
 }
 
 /** Whether a table may treat a client's later packets otherwise than its first. */
-const tellsLaterPackets = ({ table }: PlacedChain): boolean =>
+const distinguishesLaterPackets = ({ table }: PlacedChain): boolean =>
   [...table.chains.values()].some(({ rules }) =>
     rules.some(rule => rule.statements.some(one => reads(one, [field.F_CT_STATE, field.F_TCP_FLAGS]))),
   )
@@ -374,7 +374,7 @@ export function transportGap(
     const bases = hooked
       .filter(({ family }) => family === 0 || family === flow.family)
       .map(one => one.compiled)
-    if (!flow.isFirst && !flow.isReply && !bases.some(tellsLaterPackets)) continue
+    if (!flow.isFirst && !flow.isReply && !bases.some(distinguishesLaterPackets)) continue
     for (const gap of new FlowCheck(flow, transport).gaps(bases)) {
       if (gap.isBypass) return gap
       // A router may well admit other ports only for TCP.

@@ -18,7 +18,7 @@ export class MacTable {
   /** Port number of each entry, from 1. 0 marks a free entry. */
   private readonly ports = new Int32Array(MAC_TABLE_SIZE + 1)
   /** When each address last sent a frame. Index 0 holds the earliest time of the next sweep. */
-  private readonly heard = new Float64Array(MAC_TABLE_SIZE + 1)
+  private readonly lastSeenUs = new Float64Array(MAC_TABLE_SIZE + 1)
   /** First of the free entries. */
   private free = 0
   private readonly recent: Float64Array
@@ -44,7 +44,7 @@ export class MacTable {
   }
 
   private isFresh(entry: number): boolean {
-    return this.recent[0]! - this.heard[entry]! < AGE_US
+    return this.recent[0]! - this.lastSeenUs[entry]! < AGE_US
   }
 
   /**
@@ -54,13 +54,13 @@ export class MacTable {
     const entry = this.entryOf(high, low) || this.add(high, low)
     if (entry === 0) return false
     this.ports[entry] = port
-    this.heard[entry] = this.recent[0]!
+    this.lastSeenUs[entry] = this.recent[0]!
     return true
   }
 
   private add(high: number, low: number): number {
-    if (this.free === 0 && this.recent[0]! >= this.heard[0]!) {
-      this.heard[0] = this.recent[0]! + SWEEP_US
+    if (this.free === 0 && this.recent[0]! >= this.lastSeenUs[0]!) {
+      this.lastSeenUs[0] = this.recent[0]! + SWEEP_US
       this.forget(0)
     }
     const entry = this.free

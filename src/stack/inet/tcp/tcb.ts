@@ -178,7 +178,7 @@ export class Tcb {
   /** The connection's timer wheel entry, or 0. Managed by the wheel. */
   wheelEntry = 0
   /** Packs {@link backoff}, {@link probes} and {@link softError}, one byte each, lowest first. */
-  private patience = 0
+  private retryState = 0
 
   // ---- past events, in `Tcp.clockMs`
   /** When unacknowledged or window-blocked data last made progress. Used for R2 and the user timeout. */
@@ -266,29 +266,29 @@ export class Tcb {
 
   /** Consecutive expiries of the retransmission or persist timer. Saturates at 255. */
   get backoff(): number {
-    return this.patience & 0xff
+    return this.retryState & 0xff
   }
 
   set backoff(value: number) {
-    this.patience = (this.patience & ~0xff) | Math.min(value, 0xff)
+    this.retryState = (this.retryState & ~0xff) | Math.min(value, 0xff)
   }
 
   /** Unanswered keep-alive probes. Saturates at 255. */
   get probes(): number {
-    return (this.patience >> 8) & 0xff
+    return (this.retryState >> 8) & 0xff
   }
 
   set probes(value: number) {
-    this.patience = (this.patience & ~0xff00) | (Math.min(value, 0xff) << 8)
+    this.retryState = (this.retryState & ~0xff00) | (Math.min(value, 0xff) << 8)
   }
 
   /** A soft error (`transport/path-errors.ts`, below 256) to be reported if the connection fails. */
   get softError(): number {
-    return (this.patience >> 16) & 0xff
+    return (this.retryState >> 16) & 0xff
   }
 
   set softError(value: number) {
-    this.patience = (this.patience & ~0xff0000) | (value << 16)
+    this.retryState = (this.retryState & ~0xff0000) | (value << 16)
   }
 }
 

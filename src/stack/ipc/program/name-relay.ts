@@ -14,7 +14,7 @@ const LOOPBACK = '127.0.0.1'
 /** Maximum name servers per program. A server counts once for each local address. */
 const SERVERS_MAX = 64
 /** Maximum resolver sockets waiting for one server. The oldest is evicted. */
-const ASKERS_MAX = 64
+const REQUESTERS_MAX = 64
 /** Lifetime of a waiting resolver socket in ms. Longer than a resolver's timeout. */
 const REQUESTER_MS = 30_000
 /** Attempts to find a port that is free for both UDP and TCP. */
@@ -65,29 +65,29 @@ export class NameRelay {
   }
 
   private relayDatagrams(own: kernelDgram.Socket, server: NameServerPath): void {
-    const askers = new Map<number, DatagramSocket>()
+    const requesters = new Map<number, DatagramSocket>()
     const requesterAt = (client: IpcClient, port: number): DatagramSocket => {
-      const known = askers.get(port)
+      const known = requesters.get(port)
       if (known !== undefined) return known
-      const asker = createSocket(client, server.address.includes(':') ? 'udp6' : 'udp4')
+      const requester = createSocket(client, server.address.includes(':') ? 'udp6' : 'udp4')
       const end = (): void => {
         clearTimeout(late)
-        if (askers.get(port) !== asker) return
-        askers.delete(port)
-        asker.close()
+        if (requesters.get(port) !== requester) return
+        requesters.delete(port)
+        requester.close()
       }
       const late = setTimeout(end, REQUESTER_MS)
-      asker.on('message', answer => own.send(answer, port, LOOPBACK))
-      asker.on('error', end)
-      if (server.localAddress !== undefined) asker.bind(0, server.localAddress)
-      asker.connect(server.port, server.address)
-      askers.set(port, asker)
-      for (const [oldest, each] of askers) {
-        if (askers.size <= ASKERS_MAX) break
-        askers.delete(oldest)
+      requester.on('message', answer => own.send(answer, port, LOOPBACK))
+      requester.on('error', end)
+      if (server.localAddress !== undefined) requester.bind(0, server.localAddress)
+      requester.connect(server.port, server.address)
+      requesters.set(port, requester)
+      for (const [oldest, each] of requesters) {
+        if (requesters.size <= REQUESTERS_MAX) break
+        requesters.delete(oldest)
         each.close()
       }
-      return asker
+      return requester
     }
     own.on('error', () => {})
     own.on('message', (question, { port }) => {
@@ -95,11 +95,11 @@ export class NameRelay {
       // To refuse, send a truncated answer: the resolver then retries over TCP and sees the failure there.
       const refuse = (): void => own.send(cutAnswer(question), port, LOOPBACK)
       if (this.client === null) return refuse()
-      const asker = requesterAt(this.client, port)
-      const send = (): void => asker.send(question)
-      asker.once('error', refuse)
-      if (isConnected(asker)) send()
-      else asker.once('connect', send)
+      const requester = requesterAt(this.client, port)
+      const send = (): void => requester.send(question)
+      requester.once('error', refuse)
+      if (isConnected(requester)) send()
+      else requester.once('connect', send)
     })
   }
 

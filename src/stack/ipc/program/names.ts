@@ -84,9 +84,9 @@ class NodeNames {
   /** The first name of an address in the hosts tables. */
   knownAt(address: string): string | undefined {
     const { hosts } = this.config()
-    const isIt = (each: string): boolean => canonicalAddress(each) === canonicalAddress(address)
-    const own = Object.keys(hosts).find(name => hosts[name]!.some(isIt))
-    return own ?? hostsFile().find(line => isIt(line.address))?.names[0]
+    const isMatch = (each: string): boolean => canonicalAddress(each) === canonicalAddress(address)
+    const own = Object.keys(hosts).find(name => hosts[name]!.some(isMatch))
+    return own ?? hostsFile().find(line => isMatch(line.address))?.names[0]
   }
 }
 

@@ -22,10 +22,10 @@ function noRoutes(): number {
 export function explainNoNetwork(): (child: ChildProcess) => void {
   if (doorPath() === undefined) return () => {}
   const before = noRoutes()
-  let isTold = false
+  let isReported = false
   const ended = (code: number | null): void => {
-    if (isTold || code === 0 || !(noRoutes() > before)) return
-    isTold = true
+    if (isReported || code === 0 || !(noRoutes() > before)) return
+    isReported = true
     log(ADVICE)
   }
   // A child of `spawnSync` is not reported, and usually takes its parent with it.

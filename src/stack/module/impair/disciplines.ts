@@ -58,7 +58,7 @@ export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, ow
 }
 
 /** The file and line of a discipline's error; null if they are unknown. */
-export function placeInQueue(discipline: AnyDiscipline, error: unknown): string | null {
+export function locationInQueue(discipline: AnyDiscipline, error: unknown): string | null {
   // The loader knows a queue only by its `init`, which those that extend a built-in queue share.
   const locate = hasSite(discipline) ? undefined : errorLocators.get(discipline.init)
   return locate?.(error) ?? locationIn(discipline, error)
@@ -77,7 +77,7 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
       refusePromise('queue', chosen.discipline, 'init', chosen.discipline.init(chosen.options))
     } catch (cause) {
       const text = `impair: the queue ${settings.queue} does not start: ${thrownMessage(cause)}`
-      throw new StackError('ERR_BAD_CONFIG', withLocation(text, placeInQueue(chosen.discipline, cause)), {
+      throw new StackError('ERR_BAD_CONFIG', withLocation(text, locationInQueue(chosen.discipline, cause)), {
         cause,
       })
     }

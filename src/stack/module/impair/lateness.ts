@@ -26,7 +26,7 @@ export interface LateEpisode {
   readonly meanUs: number
   readonly maxUs: number
   /** The mean time that these packets were meant to take. */
-  readonly meantUs: number
+  readonly intendedUs: number
   /** The end of its last period. */
   readonly at: number
 }
@@ -57,18 +57,18 @@ export class Lateness {
   private maxUs = 0
   private meantSumUs = 0
   /** The mean time on the link in the last period in which packets entered. */
-  private meantUs = 0
+  private intendedUs = 0
 
   constructor(owner: LatenessOwner) {
     this.owner = owner
   }
 
-  /** @param waitUs - before the link got them. @param meantUs - the time that they should take from now */
-  enter(packets: number, waitUs: number, meantUs: number, now: number): void {
+  /** @param waitUs - before the link got them. @param intendedUs - the time that they should take from now */
+  enter(packets: number, waitUs: number, intendedUs: number, now: number): void {
     if (now >= this.endsAt) this.begin(now)
     this.entered += packets
     this.waitSumUs += packets * waitUs
-    this.meantSumUs += packets * meantUs
+    this.meantSumUs += packets * intendedUs
     if (waitUs > this.maxUs) this.noteMax(waitUs, now)
   }
 
@@ -95,7 +95,7 @@ export class Lateness {
   /** Ends the present period. */
   judge(): void {
     const { total, entered, maxUs } = this
-    if (entered > 0) this.meantUs = this.meantSumUs / entered
+    if (entered > 0) this.intendedUs = this.meantSumUs / entered
     if (entered + this.left > 0 && !this.isExcused) {
       this.addDebt(Math.max(entered, this.left))
       total.packets += entered
@@ -135,12 +135,12 @@ export class Lateness {
   }
 
   private addDebt(packets: number): void {
-    const { pending, meantUs } = this
+    const { pending, intendedUs } = this
     const meanUs = this.periodSumUs / packets
     const isFirst = this.total.packets + packets <= FIRST_PACKETS
     const forgivenUs = isFirst ? FIRST_PACKETS_US : this.isCold ? COLD_US : 0
     this.isCold &&= isFirst
-    const toleranceUs = Math.max(TOLERANCE_MIN_US, TOLERANCE_SHARE * meantUs)
+    const toleranceUs = Math.max(TOLERANCE_MIN_US, TOLERANCE_SHARE * intendedUs)
     const excess = Math.max(0, meanUs - forgivenUs) / toleranceUs - FREE_SHARE
     this.debt = Math.max(0, this.debt + excess * Math.min(PERIOD_US, packets * PACKET_US_MAX))
     if (excess > 0) {
@@ -150,7 +150,7 @@ export class Lateness {
     }
     if (this.debt > DEBT_MAX_US) {
       const { packets, sumUs, maxUs } = pending
-      this.owner.onLate({ packets, meanUs: sumUs / packets, maxUs, meantUs, at: this.endsAt })
+      this.owner.onLate({ packets, meanUs: sumUs / packets, maxUs, intendedUs, at: this.endsAt })
       // Lateness that goes on is reported again soon, and a good second ends it.
       this.debt = DEBT_MAX_US / 2
     } else if (this.debt > 0) return

@@ -73,12 +73,12 @@ export class LinkTiming implements PacedLink {
     return this.isImpaired || this.packets > 0 ? { lateness: [{ place: this.place, ...measured }] } : {}
   }
 
-  private report({ packets, meanUs, maxUs, meantUs, at }: LateEpisode): void {
+  private report({ packets, meanUs, maxUs, intendedUs, at }: LateEpisode): void {
     const { deviations, clock, wallMs } = this.runtime
     const { late } = this
     late.packets += packets
     late.sumUs += packets * meanUs
-    late.meantSumUs += packets * meantUs
+    late.meantSumUs += packets * intendedUs
     late.maxUs = Math.max(late.maxUs, maxUs)
     const [mean, meant] = [shown(late.sumUs / late.packets), shown(late.meantSumUs / late.packets)]
     const size = `${mean} on average and up to ${shown(late.maxUs)}, where delay and queue should take ${meant}`

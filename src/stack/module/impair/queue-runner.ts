@@ -24,7 +24,7 @@ import {
   type QueuedPacket,
   type QueueOptions,
 } from './discipline.ts'
-import { type ChosenQueue, placeInQueue } from './disciplines.ts'
+import { type ChosenQueue, locationInQueue } from './disciplines.ts'
 import { isEcnCapable, markCongestion } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
 import { GONE, HandlePool, PacketHandle } from './packet-handle.ts'
@@ -254,7 +254,7 @@ export class QueueRunner implements LinkQueue, Holder {
     const { name } = this.discipline
     const reason = `failed ${this.hook === null ? 'outside its functions' : `in ${this.hook}`}: ${thrownMessage(error)}`
     const { stream } = this.link
-    const place = placeInQueue(this.discipline, error)
+    const place = locationInQueue(this.discipline, error)
     this.failure = { kind: 'queue', module: name, stream: stream.name, reason, place, source: this }
     this.fault = withLocation(`the queue ${name} ${reason}`, place)
     this.drops = 'dropped-queue-fault'

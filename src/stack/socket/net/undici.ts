@@ -59,13 +59,13 @@ export function createUndiciConnector(
     const isSecure = request.protocol === 'https:'
     const socket = isSecure
       ? secure(host, request, settings, sessions)
-      : connect(host, { ...settings, ...placeOf(request, 80) })
+      : connect(host, { ...settings, ...endpointOf(request, 80) })
     socket.setKeepAlive(true, KEEPALIVE_MS).setNoDelay(true)
     settle(socket, isSecure ? 'secureConnect' : 'connect', timeout, callback)
   }
 }
 
-const placeOf = ({ hostname, port, localAddress }: UndiciConnectOptions, usualPort: number) => ({
+const endpointOf = ({ hostname, port, localAddress }: UndiciConnectOptions, usualPort: number) => ({
   host: hostname,
   port: Number(port || usualPort),
   ...(localAddress && { localAddress }),
@@ -83,7 +83,7 @@ function secure(
   const session = sessions.get(key)
   const socket = connectTls(host, {
     ...settings,
-    ...(httpSocket ? { socket: httpSocket, host: hostname } : placeOf(request, 443)),
+    ...(httpSocket ? { socket: httpSocket, host: hostname } : endpointOf(request, 443)),
     servername,
     ALPNProtocols: allowH2 ? ['http/1.1', 'h2'] : ['http/1.1'],
     ...(session === undefined ? {} : { session }),

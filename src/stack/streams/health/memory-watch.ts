@@ -14,7 +14,7 @@ const FULL = 87
 
 export class MemoryWatch {
   /** Time of the next check. */
-  lookAt = 0
+  checkAt = 0
   private readonly arena: Arena
   /** Since when memory has been full at every check; null if it was not full at the last one. */
   private fullSince: number | null = null
@@ -25,8 +25,8 @@ export class MemoryWatch {
   }
 
   /** @returns a message for the user, or null */
-  look(now: number): string | null {
-    this.lookAt = now + POLL_EVERY_US
+  check(now: number): string | null {
+    this.checkAt = now + POLL_EVERY_US
     if (this.arena.fullness < FULL) {
       this.fullSince = null
       return null

@@ -124,9 +124,9 @@ export async function flight(call: OneCall, inFlight: number, times: LoadSeconds
     }
   }
   await Promise.all(Array.from({ length: inFlight }, caller))
-  const took = (performance.now() - startedAt) / 1_000
+  const elapsed = (performance.now() - startedAt) / 1_000
   return unlessStarved(
-    { calls, seconds: took, perSecond: calls / took, gbitPerSecond: (bytes * 8e-9) / took },
+    { calls, seconds: elapsed, perSecond: calls / elapsed, gbitPerSecond: (bytes * 8e-9) / elapsed },
     times,
   )
 }

@@ -117,11 +117,11 @@ function fairnessPanels(controls: readonly string[], { results }: LinkComparison
 function bar(left: number, middle: number, parts: readonly number[], label: string): string[] {
   const total = parts.reduce((a, b) => a + b) || 1
   let end = left
-  const pieces = parts.map((part, i) => {
+  const segments = parts.map((part, i) => {
     const [width, opacity] = [(BAR_WIDTH * part) / total, 1 - (0.8 * i) / (parts.length - 1)]
     end += width
     const box = { x: end - width, y: middle - BAR_HEIGHT / 2, width, height: BAR_HEIGHT }
     return element('rect', { ...box, fill: 'currentColor', opacity })
   })
-  return [...pieces, textAt(left + BAR_WIDTH + 6, middle + 4, label)]
+  return [...segments, textAt(left + BAR_WIDTH + 6, middle + 4, label)]
 }

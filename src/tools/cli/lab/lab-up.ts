@@ -300,8 +300,13 @@ async function dryRun(topology: Topology, { args, out, host }: Invocation): Prom
   for (const text of warnings) out.warn(text)
   const change = args.flag('reconfigure') ? STEPS[mode].preview?.(features, topology) : undefined
   const machines = topology.machines?.names
-  const placeOf = (node: string): string[] => (machines ? [machines[machineOf(topology, node)]!] : [])
-  const rows = nodes.map(node => [node.name, node.kind, ...placeOf(node.name), node.addresses.join(' ')])
+  const machineColumn = (node: string): string[] => (machines ? [machines[machineOf(topology, node)]!] : [])
+  const rows = nodes.map(node => [
+    node.name,
+    node.kind,
+    ...machineColumn(node.name),
+    node.addresses.join(' '),
+  ])
   const sizes = `${counted(nodes.length, 'node')}, ${counted(links.length, 'link')}`
   const result = { ...describe(topology), ...(change?.nodes && { change: change.nodes }) }
   const table = tableText(

@@ -18,7 +18,7 @@ import type { FlowReports } from '../../sweep/rows.ts'
 import type { LabRunner } from '../../sweep/sim-runner.ts'
 import type { Output } from '../output.ts'
 
-type Say = (text: string) => void
+type Print = (text: string) => void
 
 /** @throws StackError if the lab measures nothing, or as {@link playableEvents} */
 export function checkPlayable(features: Features, topology: Topology): void {
@@ -31,9 +31,9 @@ export function checkPlayable(features: Features, topology: Topology): void {
 export async function inNamespaces(
   features: Features,
   topology: Topology,
-  say: Say,
+  say: Print,
   signal: AbortSignal,
-  warn: Say,
+  warn: Print,
 ): Promise<FlowReports> {
   const shim = loadShim()
   await bringUp(features, topology, { shim, inUserNamespace: isInside(), say, warn, signal })
@@ -46,7 +46,7 @@ export async function inNamespaces(
 export async function inThisProcess(
   features: Features,
   topology: Topology,
-  say: Say,
+  say: Print,
   signal: AbortSignal,
 ): Promise<FlowReports> {
   let reports: FlowReports | undefined
@@ -69,10 +69,10 @@ export function realTimeRunner(
   out: Output,
 ): LabRunner {
   const name = `sweep-${createHash('sha256').update(realpathSync(folder)).digest('hex').slice(0, 8)}`
-  const print: Say = text => out.detail(text)
+  const print: Print = text => out.detail(text)
   // Every run would repeat the same warnings.
   const warned = new Set<string>()
-  const warn: Say = text => {
+  const warn: Print = text => {
     if (!warned.has(text)) out.warn(text)
     warned.add(text)
   }

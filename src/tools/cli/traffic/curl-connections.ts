@@ -73,8 +73,8 @@ export class NodeConnections {
     const { addresses } = await findHost(this.client, hostname)
     const given = this.invocation.args.required('URL')
     const zone = zoneOf(given)
-    const isIt = zone !== null && readUrl(given).hostname.replace(/^\[(.*)\]$/, '$1') === addresses[0]
-    return isIt ? [`${addresses[0]}%${zone}`] : addresses
+    const isMatch = zone !== null && readUrl(given).hostname.replace(/^\[(.*)\]$/, '$1') === addresses[0]
+    return isMatch ? [`${addresses[0]}%${zone}`] : addresses
   }
 
   /** Closes open connections gracefully, TLS first, so that the server sees no reset. */

@@ -13,7 +13,7 @@ const GAP = 10
 const waitingSpot = signal<string | null>(null)
 
 /** Puts the card beside its spot, or else below or above it, and keeps it in the window. */
-function place(card: HTMLElement): void {
+function position(card: HTMLElement): void {
   const spot = elementOf(openedSpot.peek())?.getBoundingClientRect()
   if (spot === undefined) return
   const { offsetWidth: width, offsetHeight: height } = card
@@ -34,7 +34,7 @@ export function Card({ title, note, children }: CardProps): VNode {
   const card = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => {
     const element = card.current!
-    const observer = new ResizeObserver(() => place(element))
+    const observer = new ResizeObserver(() => position(element))
     const onPress = ({ target }: Event): void => {
       if ((target as Element).closest('.card, [data-spot]') === null) openedSpot.value = null
     }
@@ -43,7 +43,7 @@ export function Card({ title, note, children }: CardProps): VNode {
       event.stopPropagation()
       closeCard()
     }
-    place(element)
+    position(element)
     element.focus({ preventScroll: true })
     observer.observe(element)
     const ended = new AbortController()

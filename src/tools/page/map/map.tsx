@@ -53,7 +53,7 @@ const spots = computed((): Spot[] => [
   ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
 ])
 const looks = computed(() =>
-  cableAppearances.value.map((look, i) => ({ ...look, cable: layout.value.cables[i]! })),
+  cableAppearances.value.map((appearance, i) => ({ ...appearance, cable: layout.value.cables[i]! })),
 )
 const hint = computed(() =>
   now.value?.abilities?.actions.length
@@ -136,7 +136,7 @@ export function LabMap(): VNode {
   const flown = { '--flown': `${-(((moment?.seconds ?? 0) * CROWDED_SPEED) % FLOW_PERIOD)}` }
   const traffic = (
     <g {...(isCrowded ? { class: 'crowded', style: flown } : { class: isMoving.value ? 'moves' : '' })}>
-      <Traffic looks={looks.value} isCompact={layout.value.isCompact} />
+      <Traffic appearances={looks.value} isCompact={layout.value.isCompact} />
     </g>
   )
   return (

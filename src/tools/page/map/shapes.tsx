@@ -164,7 +164,7 @@ export function CableLine(
  * One path for each level keeps the animation cheap.
  */
 export function Traffic(props: {
-  readonly looks: readonly (CableAppearance & { readonly cable: Cable })[]
+  readonly appearances: readonly (CableAppearance & { readonly cable: Cable })[]
   readonly isCompact: boolean
 }): VNode {
   const paths = new Map<number, string>()
@@ -174,7 +174,7 @@ export function Traffic(props: {
     const aside = (props.isCompact ? 0 : 4) / Math.hypot(dx, dy)
     paths.set(level, `${paths.get(level) ?? ''}M${from.x - dy * aside} ${from.y + dx * aside}l${dx} ${dy}`)
   }
-  for (const { cable, forth, back } of props.looks) {
+  for (const { cable, forth, back } of props.appearances) {
     if (!props.isCompact || forth >= back) add(forth, cable.from, cable.to)
     if (!props.isCompact || forth < back) add(back, cable.to, cable.from)
   }

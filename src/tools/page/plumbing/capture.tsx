@@ -114,7 +114,7 @@ effect(() => {
   return () => removeEventListener('beforeunload', ask)
 })
 
-const placeOf = ({ stream, node }: JointName): string => `${stream} of ${node}`
+const formatJoint = ({ stream, node }: JointName): string => `${stream} of ${node}`
 
 function EndedBar({ capture }: { readonly capture: EndedCapture }): VNode {
   const { at, bytes, packets, ending } = capture.file
@@ -124,7 +124,7 @@ function EndedBar({ capture }: { readonly capture: EndedCapture }): VNode {
   }
   return (
     <div class="bar capture">
-      <span role="status">{`Captured ${counted(packets, 'packet')} on ${placeOf(at)}. ${ending}`}</span>
+      <span role="status">{`Captured ${counted(packets, 'packet')} on ${formatJoint(at)}. ${ending}`}</span>
       <span class="aside">{bytesText(bytes.byteLength)}</span>
       <span class="group last">
         <a href={capture.url} download={`${name}.pcapng`.replace(/[^\w.-]/g, '_')} onClick={noteSaved}>
@@ -147,7 +147,7 @@ export function CaptureBar(): VNode {
       ))}
       {now !== null && (
         <div class="bar capture">
-          <span role="status">{`Capturing on ${placeOf(now.at)}`}</span>
+          <span role="status">{`Capturing on ${formatJoint(now.at)}`}</span>
           <span class="aside">{bytesText(runningBytes.value)}</span>
           <span class="group last">
             <button type="button" onClick={() => now.stop.abort()}>

@@ -37,7 +37,7 @@ interface Entry {
 }
 
 const keyOf = (prefix: Prefix): string => formatPrefix(network(prefix))
-const wayOf = ({ route, link }: Entry): string =>
+const nextHopKey = ({ route, link }: Entry): string =>
   [link, route.gateway?.words, route.metric, route.type].join()
 
 /** The zone of a link-local gateway; 0 if it has none, and null for any other gateway. */
@@ -79,7 +79,7 @@ export class OwnedRoutes implements RouteOwner {
     for (const entry of wanted) {
       const key = keyOf(entry.route.prefix)
       const former = entries.get(key)
-      if (former !== undefined && wayOf(former) === wayOf(entry)) continue
+      if (former !== undefined && nextHopKey(former) === nextHopKey(entry)) continue
       entries.set(key, entry)
       // Add first, so that a gateway of both keeps its number, which queued packets carry.
       this.place(entry)

@@ -88,7 +88,7 @@ export class RouteTable {
     added.nextHop = this.gateways.hold(route.gateway)
     if (added.nextHop >= this.fallbacks.length) this.fallbacks = new Int8Array(2 * added.nextHop)
     this.fallbacks.fill(0)
-    this.list.splice(placeOf(added, this.list), 0, added)
+    this.list.splice(insertionIndex(added, this.list), 0, added)
     const { family, words } = prefix.address
     enter(this.byPrefix, hashOf(family, words, prefix.length), added)
     enter(this.byHop, added.nextHop, added)
@@ -235,7 +235,7 @@ const NONE: readonly PlacedRoute[] = []
 function enter(groups: Groups, key: number, route: PlacedRoute): void {
   const group = groups.get(key)
   if (group === undefined) groups.set(key, [route])
-  else group.splice(placeOf(route, group), 0, route)
+  else group.splice(insertionIndex(route, group), 0, route)
 }
 
 function leave(groups: Groups, key: number, route: PlacedRoute): void {
@@ -295,7 +295,7 @@ export function rank(a: IpRoute, b: IpRoute): number {
 }
 
 /** The index at which a new route belongs in a sorted list: after the older routes of its rank. */
-function placeOf(route: IpRoute, list: readonly IpRoute[]): number {
+function insertionIndex(route: IpRoute, list: readonly IpRoute[]): number {
   let [low, high] = [0, list.length]
   while (low < high) {
     const middle = (low + high) >>> 1

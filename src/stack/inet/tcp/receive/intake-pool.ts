@@ -18,7 +18,7 @@ export class IntakePool {
   private newest: Intake | null = null
   inUse = 0
   /** Time of the next scan by `intake-turns.ts`. Valid while any record is in use. */
-  lookAt = 0
+  scanAt = 0
 
   take(tcb: Tcb): Intake {
     let intake = this.free

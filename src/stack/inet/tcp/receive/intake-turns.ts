@@ -67,13 +67,13 @@ function isIdle(tcp: Tcp, tcb: Tcb, intake: Intake): boolean {
 
 /** When to call {@link expireIntakes} next; null while no record is in use. */
 export function nextScan({ intakes }: Tcp): number | null {
-  return intakes.inUse === 0 ? null : intakes.lookAt
+  return intakes.inUse === 0 ? null : intakes.scanAt
 }
 
 /** Reclaims the records of idle connections, even without new traffic. @param opened - as in {@link scanSome} */
 export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): void {
   const { intakes } = tcp
-  if (intakes.inUse === 0 || ((tcp.nowMs - intakes.lookAt) | 0) < 0) return
+  if (intakes.inUse === 0 || ((tcp.nowMs - intakes.scanAt) | 0) < 0) return
   scanSome(tcp, SCAN_MAX, opened)
   setNextScan(tcp)
 }
@@ -82,5 +82,5 @@ export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): v
 function setNextScan(tcp: Tcp): void {
   const { intakes, nowMs } = tcp
   const wait = Math.max(1, Math.floor(IDLE_MS / Math.max(1, Math.ceil(intakes.inUse / SCAN_MAX))))
-  intakes.lookAt = (nowMs + (memoryInUse(tcp) < SHORT ? wait : Math.min(wait, RELIEF_MS))) | 0
+  intakes.scanAt = (nowMs + (memoryInUse(tcp) < SHORT ? wait : Math.min(wait, RELIEF_MS))) | 0
 }

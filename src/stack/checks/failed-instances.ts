@@ -22,14 +22,14 @@ const COUNTERS = declareCounters({
 type Stream = AnyQueue['stream']
 
 /** Most failed modules remembered for one stream, beside those that stop it. The oldest are forgotten first. */
-const FALLEN_MAX = 24
+const FAILED_MAX = 24
 const NONE: readonly AnyQueue[] = []
-const fallen = new WeakMap<Stream, readonly AnyQueue[]>()
+const failed = new WeakMap<Stream, readonly AnyQueue[]>()
 const stoppers = new WeakSet<AnyModule>()
 
 /** @returns the read queues of the stream's failed modules, in the order in which they threw */
-export function fallenOn(stream: Stream): readonly AnyQueue[] {
-  return fallen.get(stream) ?? NONE
+export function failedInstancesOn(stream: Stream): readonly AnyQueue[] {
+  return failed.get(stream) ?? NONE
 }
 
 export const isStopper = ({ info }: AnyQueue): boolean => stoppers.has(info)
@@ -38,17 +38,17 @@ export const isStopper = ({ info }: AnyQueue): boolean => stoppers.has(info)
 export const stopperOf = (read: AnyQueue): AnyQueue | null => instanceOf(read).stopper
 
 /** @param read - read queue of the instance that was just removed */
-function noteFallen(
+function noteFailed(
   read: AnyQueue,
   stopper: AnyQueue | null,
   cause: Pick<ModuleFailure, 'reason' | 'place'>,
 ): void {
   const { stream } = read
   if (stopper !== null) changeInstance(read, { stopper })
-  const all = [...fallenOn(stream), read]
-  fallen.set(
+  const all = [...failedInstancesOn(stream), read]
+  failed.set(
     stream,
-    all.filter((one, at) => at >= all.length - FALLEN_MAX || stopperOf(one) !== null),
+    all.filter((one, at) => at >= all.length - FAILED_MAX || stopperOf(one) !== null),
   )
   const { info } = read
   const fault = {
@@ -69,7 +69,9 @@ export const isOutdated = ({ registry }: Stream['runtime'], info: AnyModule): bo
 export function forgetFailures(stream: Stream, isGone: (failure: ModuleFailure) => boolean): void {
   const { runtime, name } = stream
   const lastsOn = (other: Stream, module: string): boolean =>
-    other !== stream && fallenOn(other).some(({ info }) => info.name === module) && listedName(other) === name
+    other !== stream &&
+    failedInstancesOn(other).some(({ info }) => info.name === module) &&
+    listedName(other) === name
   runtime.failures.forget(
     one =>
       one.stream === name && isGone(one) && ![...runtime.streams].some(other => lastsOn(other, one.module)),
@@ -77,11 +79,11 @@ export function forgetFailures(stream: Stream, isGone: (failure: ModuleFailure) 
 }
 
 /** Forgets failed modules that were replaced or dismissed. Data passes their positions again. */
-export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean): void {
-  const gone = fallenOn(stream).filter(isGone)
+export function forgetFailed(stream: Stream, isGone: (read: AnyQueue) => boolean): void {
+  const gone = failedInstancesOn(stream).filter(isGone)
   if (gone.length === 0) return
-  const left = fallenOn(stream).filter(read => !gone.includes(read))
-  fallen.set(stream, left)
+  const left = failedInstancesOn(stream).filter(read => !gone.includes(read))
+  failed.set(stream, left)
   const has = (queues: readonly AnyQueue[], name: string): boolean => queues.some(q => q.info.name === name)
   if (stream.isNamed)
     forgetFailures(stream, ({ module, noun }) => !noun && has(gone, module) && !has(left, module))
@@ -101,9 +103,9 @@ function optionsText(read: AnyQueue): string | undefined {
  * Lets a new instance replace a failed one of the same name, if possible one with the same options. It keeps the
  * `onFault` of that one's entry in a file.
  */
-export function replaceFallen(read: AnyQueue): void {
+export function replaceFailed(read: AnyQueue): void {
   const { stream, info } = read
-  const failed = fallenOn(stream).filter(one => one.info.name === info.name)
+  const failed = failedInstancesOn(stream).filter(one => one.info.name === info.name)
   if (failed.length === 0) return
   const old = failed.findLast(one => optionsText(one) === optionsText(read)) ?? failed.at(-1)!
   notePolicy(read, instanceOf(read).policy ?? instanceOf(old).policy)
@@ -111,7 +113,7 @@ export function replaceFallen(read: AnyQueue): void {
     .list()
     .find(one => !one.noun && one.module === info.name && one.stream === stream.name)
   if (failure !== undefined) changeInstance(read, { replaced: failure })
-  forgetFallen(stream, one => one === old)
+  forgetFailed(stream, one => one === old)
 }
 
 /**
@@ -135,7 +137,7 @@ export function takeOff(read: AnyQueue, reason: string, where: string | null = n
     closeModule(read)
   } else detach(read)
   flushRemoved(read)
-  noteFallen(read, stopper, { reason, place: where })
+  noteFailed(read, stopper, { reason, place: where })
   stream.runtime.reclaimLater(read)
   plumbingChanged(stream)
 }
@@ -158,7 +160,7 @@ export function dismissFailures(
 ): ModuleFailure[] {
   const chosen = runtime.failures.list().filter(isChosen)
   for (const stream of [...runtime.streams])
-    forgetFallen(stream, ({ info }) =>
+    forgetFailed(stream, ({ info }) =>
       chosen.some(one => one.module === info.name && one.stream === listedName(stream)),
     )
   runtime.failures.forget(one => chosen.includes(one))

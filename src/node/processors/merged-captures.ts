@@ -22,10 +22,10 @@ const END_MS = 3_000
 const TAKE = processorTask<{ key: string; stops: boolean }, CaptureAnswer>('view.capture-take')
 const READY = processorTask<string>('view.capture-ready')
 
-export class JointCaptures {
+export class MergedCaptures {
   private readonly share: NodeShare
   private readonly sources = new Map<string, CaptureSource>()
-  private readonly files = new Map<string, JointCapture>()
+  private readonly files = new Map<string, MergedCapture>()
 
   constructor(share: NodeShare) {
     this.share = share
@@ -54,14 +54,14 @@ export class JointCaptures {
    * On the first processor: writes the packets of all sources with this key. The capture closes the sink.
    * @param sinceUs - time of the oldest packet that belongs to it; now by default
    */
-  collect(key: string, sink: CaptureSink, sinceUs?: number): JointCapture {
+  collect(key: string, sink: CaptureSink, sinceUs?: number): MergedCapture {
     const { processors, node } = this.share
     this.files.get(key)?.finish()
     const ask = async (stops: boolean): Promise<CaptureAnswer[]> => [
       this.take(key, stops),
       ...(await processors.callOthers(TAKE, { key, stops })),
     ]
-    const capture = new JointCapture(node.runtime, sink, ask, sinceUs)
+    const capture = new MergedCapture(node.runtime, sink, ask, sinceUs)
     this.files.set(key, capture)
     void capture.done.then(() => this.files.get(key) === capture && this.files.delete(key))
     return capture
@@ -87,7 +87,7 @@ export class JointCaptures {
   }
 }
 
-class JointCapture implements CapturePoint {
+class MergedCapture implements CapturePoint {
   readonly done: Promise<CaptureTotals>
   private readonly runtime: Runtime
   private readonly sink: CaptureSink
@@ -99,7 +99,7 @@ class JointCapture implements CapturePoint {
   /** Set once the capture is to end. */
   private ending: NodeJS.Timeout | null = null
 
-  constructor(runtime: Runtime, sink: CaptureSink, ask: JointCapture['ask'], sinceUs?: number) {
+  constructor(runtime: Runtime, sink: CaptureSink, ask: MergedCapture['ask'], sinceUs?: number) {
     this.runtime = runtime
     this.sink = sink
     this.ask = ask

@@ -43,7 +43,7 @@ export function serveWatches(share: NodeShare): void {
     taps.set(id, probe().open({ ...options, nowUs: () => hostNowUs() + offsetUs, promptSink: null }))
   })
   processors.handle(READ, id => probe().read(taps.get(id)!))
-  processors.handle(LOOK, () => withCommon(share, asJson(probe().look())))
+  processors.handle(LOOK, () => withCommon(share, asJson(probe().snapshot())))
   processors.handle(CLOSE, id => {
     probe().close(taps.get(id)!)
     taps.delete(id)
@@ -60,7 +60,7 @@ interface OtherProbe {
   readonly pending: Set<object>
 }
 
-export class JointWatch implements OtherProbes {
+export class MergedWatch implements OtherProbes {
   private readonly share: NodeShare
   private readonly id: number
   private readonly others: readonly OtherProbe[]
@@ -106,7 +106,7 @@ export class JointWatch implements OtherProbes {
     return { us: own.us, events: all.slice(0, all.length - this.held.length), counts, queues }
   }
 
-  async look(own: PlumbingSnapshot): Promise<PlumbingSnapshot> {
+  async snapshot(own: PlumbingSnapshot): Promise<PlumbingSnapshot> {
     const first = withCommon(this.share, own)
     await this.ask(LOOK, async other => {
       other.look = await this.share.processors.call(other.index, LOOK, undefined)

@@ -5,7 +5,7 @@ import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, FaultPolicy } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { Stream } from '../streams/stream.ts'
-import { dismissFailures, fallenOn, undoInsert } from './fallen.ts'
+import { dismissFailures, failedInstancesOn, undoInsert } from './failed-instances.ts'
 import { moduleFault } from './faults.ts'
 import { openedWith } from './instance.ts'
 import { openSuccessor, takeOver } from './replace.ts'
@@ -117,14 +117,14 @@ describe('a stopped link', () => {
     ['its module is pushed again', () => replaceWith(fixed), ['probe', 'wall']],
     [
       'its module is reloaded',
-      () => fallenOn(stream).map(old => takeOver(old, openSuccessor(old, fixed))),
+      () => failedInstancesOn(stream).map(old => takeOver(old, openSuccessor(old, fixed))),
       ['probe', 'wall'],
     ],
     ['its module is removed', () => stream.remove(stream.find('wall')), ['probe']],
     ['the failure is dismissed', () => dismissFailures(test.runtime, () => true), ['probe']],
   ])('opens when %s', (_, change, modules) => {
     change()
-    expect([passing(), stream.modules, test.runtime.failures.list(), fallenOn(stream)]).toEqual([
+    expect([passing(), stream.modules, test.runtime.failures.list(), failedInstancesOn(stream)]).toEqual([
       2,
       modules,
       [],
@@ -170,7 +170,7 @@ describe('a module that is pushed in place of a failed one', () => {
     for (const port of [22, 23]) stream.push(fixed, { port }, 'stop')
     for (const { queue } of stream.instances().slice(0, 2)) moduleFault(queue, new Error('a bug'))
     stream.push(fixed, { port: 23 })
-    expect(fallenOn(stream).map(openedWith)).toEqual([{ port: 22 }])
+    expect(failedInstancesOn(stream).map(openedWith)).toEqual([{ port: 22 }])
     expect(test.runtime.failures.list()).toMatchObject([{ module: 'wall', isStopped: true }])
   })
 })

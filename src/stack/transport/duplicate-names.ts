@@ -8,7 +8,7 @@ import { isProtocol } from './custom.ts'
  * @param whose - says who has each of them
  * @throws StackError `ERR_ADDR_IN_USE`, unless they are versions of one definition
  */
-export function refuseNamesake(
+export function refuseDuplicateName(
   former: object,
   definition: { readonly name: string },
   hint: string,
@@ -33,7 +33,7 @@ export function isRival({ queue: owner }: ModuleSupervisor, { queue: other }: Mo
  * Checks the protocols among a file's exports against each other, and against those of other files.
  * @param conflictOf - finds a definition that the file must not replace
  */
-export function refuseNamesakes(
+export function refuseDuplicateNames(
   modules: readonly object[],
   conflictOf?: (name: string) => object | undefined,
 ): void {
@@ -43,5 +43,5 @@ export function refuseNamesakes(
       definitions.find(({ name }) => name === definition.name),
       conflictOf?.(definition.name),
     ])
-      if (former) refuseNamesake(former, definition, 'define it once, or give each its own name')
+      if (former) refuseDuplicateName(former, definition, 'define it once, or give each its own name')
 }
