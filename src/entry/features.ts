@@ -12,10 +12,11 @@ import { rpcFeature } from '../features/rpc/plugin.ts'
 import { stateMachineFeature } from '../features/state-machine/plugin.ts'
 import { storeFeature } from '../features/store/plugin.ts'
 import { trustFeature } from '../features/trust/plugin.ts'
+import type { Features } from '../node/features.ts'
 import { pageFeature } from '../tools/view/plugin.ts'
 
 /** In the order in which their services start. */
-export const FEATURES = [
+export const FEATURES: Features = [
   stateMachineFeature, // Before trust, which checks a lab's rules against the names of its machines.
   trustFeature,
   auditFeature,

@@ -4,7 +4,10 @@
  * `/dev/net/tun`. See docs/guides/exec.md.
  */
 
-import type { GuestNetworkOptions } from '../node/gateway/network/start-network.ts'
+import type {
+  GuestNetwork as CoreNetwork,
+  GuestNetworkOptions,
+} from '../node/gateway/network/start-network.ts'
 import * as network from '../node/gateway/network/start-network.ts'
 import { LIBRARY_FEATURES, type Node } from './node-class.ts'
 
@@ -25,7 +28,7 @@ export type { GuestExit, GuestProgram } from '../stack/host/guest/guest.ts'
  * `node.dismissFailures()` first. `close()` also emits the verdict's deviations as process warnings, with the code
  * `PUTNEXT_DEVIATION`.
  */
-export interface GuestNetwork extends network.GuestNetwork {
+declare class GuestNetwork extends CoreNetwork {
   /**
    * The node that runs the gateway. `node.status().gateway` has the gateway's counters. The node has 256 MiB of packet
    * memory, and its device queues 16,384 packets. Do not give it a default route, because it accepts the programs'
@@ -33,6 +36,8 @@ export interface GuestNetwork extends network.GuestNetwork {
    */
   readonly node: Node
 }
+
+export type { GuestNetwork }
 
 /**
  * Starts an isolated network in which you can run unmodified programs, and allow, refuse, mock or impair their traffic.

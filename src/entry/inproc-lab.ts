@@ -2,8 +2,8 @@
 
 import { labAuthorityOf } from '../features/trust/lab/in-lab.ts'
 import type { LabAuthority } from '../features/trust/lab/lab-authority.ts'
-import { InprocLab as CoreLab, type InprocOptions } from '../lab/inproc/inproc-lab.ts'
-import type { Topology } from '../lab/topology/topology.ts'
+import { InprocLab as CoreLab } from '../lab/inproc/inproc-lab.ts'
+import type { InprocOptions, Topology } from './lab-types.ts'
 import { LIBRARY_FEATURES, type Node } from './node-class.ts'
 
 /**
@@ -26,6 +26,9 @@ import { LIBRARY_FEATURES, type Node } from './node-class.ts'
  * ```
  */
 export class InprocLab extends CoreLab {
+  /** The lab's nodes, links and events. */
+  declare topology: Topology
+
   /**
    * Starts all nodes. Cleans up on failure.
    * @throws StackError for a setting that cannot act in this mode, or from the node that failed to start

@@ -11,12 +11,11 @@ import type { StartLabOptions } from '../lab/keeper/start-lab.ts'
 import * as keeper from '../lab/keeper/start-lab.ts'
 import type { StartedLab as CoreLab } from '../lab/keeper/started-lab.ts'
 import type { LabFileInput } from '../lab/topology/schema.ts'
-import type { Topology } from '../lab/topology/topology.ts'
 import { ControlClient } from './control-client.ts'
+import type { Topology } from './lab-types.ts'
 import { LIBRARY_FEATURES } from './node-class.ts'
 
 export type { LabFileOptions } from '../lab/file/lab-file.ts'
-export type { InprocOptions } from '../lab/inproc/inproc-lab.ts'
 export type { LabStatus } from '../lab/inspect/status.ts'
 export type { LabCapture, LabCaptureOptions, LabPacket } from '../lab/keeper/lab-capture.ts'
 export type { LabNodeName, NamesOfKeys } from '../lab/keeper/node-names.ts'
@@ -39,7 +38,6 @@ export type {
   LabLink,
   LabMode,
   LabModule,
-  LabNode,
   LabOutage,
   LabRouting,
   LinkEnd,
@@ -48,9 +46,9 @@ export type {
   PartActions,
   PlannedRoute,
   PortOnHost,
-  Topology,
 } from '../lab/topology/topology.ts'
 export { InprocLab } from './inproc-lab.ts'
+export type { InprocOptions, LabNode, Topology } from './lab-types.ts'
 
 const LIBRARY = { features: LIBRARY_FEATURES, clientClass: ControlClient }
 
@@ -63,13 +61,17 @@ const LIBRARY = { features: LIBRARY_FEATURES, clientClass: ControlClient }
  * @typeParam Names - the names of the nodes, which the compiler checks if the lab was given as an object
  * @sealed
  */
-export interface StartedLab<Names extends string = string> extends CoreLab<Names> {
+declare class StartedLab<Names extends string = string> extends CoreLab<Names> {
+  /** The lab's nodes and links, with their addresses. */
+  readonly topology: Topology
   /**
    * Returns a client for the control port of a node's stack. Its `plumbing()` has the counters of the node's modules.
    * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host
    */
   control<Node extends string>(node: LabNodeName<Names, Node>): Promise<ControlClient>
 }
+
+export type { StartedLab }
 
 /**
  * Reads and validates a lab file, and returns the lab's topology.

@@ -18,11 +18,11 @@ import type { Names } from '../features/naming/service/names.ts'
 import { authorityOf, ownCertificateProblem } from '../features/trust/in-node.ts'
 import type { CertificateProblem } from '../features/trust/own-certificate.ts'
 import type { AuthorityService } from '../features/trust/service/authority/service.ts'
-import type { NodeConfig } from '../node/config/config.ts'
 import type { Features } from '../node/features.ts'
-import { Node as CoreNode, type NodeOptions } from '../node/node.ts'
-import type { StartHooks } from '../node/node-options.ts'
+import { Node as CoreNode } from '../node/node.ts'
+import type { NodeOptions as CoreOptions, StartHooks } from '../node/node-options.ts'
 import { FEATURES } from './features.ts'
+import type { NodeConfig, NodeOptions, NodeStatus } from './node-types.ts'
 
 /**
  * A network stack with its links, routes and services, created from a configuration. Start one with {@link Node.start},
@@ -41,13 +41,21 @@ import { FEATURES } from './features.ts'
  * has finished.
  */
 export class Node extends CoreNode {
+  /** Current configuration. A lab or the node's agent may change it. */
+  declare config: NodeConfig
+
   /**
    * Starts a node.
    * @param config - validated, for example by `readNodeConfig` or `checkNodeConfig`
    * @throws StackError naming the part that failed to start; nothing stays open then
    */
   static start(config: NodeConfig, options: NodeOptions & StartHooks<Node> = {}): Promise<Node> {
-    return CoreNode.open(LIBRARY_FEATURES, config, options as NodeOptions) as Promise<Node>
+    return CoreNode.open(LIBRARY_FEATURES, config, options as CoreOptions) as Promise<Node>
+  }
+
+  /** Returns the node's current state, as `putnext node status` shows it. */
+  override status(): NodeStatus {
+    return super.status() as NodeStatus
   }
 
   /** The audit log; null if the node keeps none. */
@@ -60,6 +68,7 @@ export class Node extends CoreNode {
     return this.services.find(balancer)?.running.service ?? null
   }
 
+  /** The node's service for network boots; null if none is configured. */
   get boot(): BootService | null {
     return this.services.find(boot)?.running.service ?? null
   }
@@ -94,6 +103,7 @@ export class Node extends CoreNode {
     return ownCertificateProblem(this.runtime)
   }
 
+  /** The node's certificate authority; null if none is configured. */
   get authority(): AuthorityService | null {
     return authorityOf(this)
   }

@@ -1,8 +1,9 @@
 /** Node files as programs see them: with the keys and services of the features. */
 
-import type { LocalFile, NodeConfig } from '../node/config/config.ts'
+import type { LocalFile } from '../node/config/config.ts'
 import * as core from '../node/config/config.ts'
 import { LIBRARY_FEATURES } from './node-class.ts'
+import type { NodeConfig } from './node-types.ts'
 
 /**
  * Reads and checks a configuration file.
@@ -10,7 +11,7 @@ import { LIBRARY_FEATURES } from './node-class.ts'
  * `ERR_ACCESS` if the file cannot be read
  */
 export function readNodeConfig(file: string): NodeConfig {
-  return core.readNodeConfig(LIBRARY_FEATURES, file)
+  return core.readNodeConfig(LIBRARY_FEATURES, file) as NodeConfig
 }
 
 /**
@@ -19,7 +20,7 @@ export function readNodeConfig(file: string): NodeConfig {
  * @throws ConfigError (`ERR_BAD_CONFIG`)
  */
 export function parseNodeConfig(text: string, file: string, local?: LocalFile): NodeConfig {
-  return core.parseNodeConfig(LIBRARY_FEATURES, text, file, local)
+  return core.parseNodeConfig(LIBRARY_FEATURES, text, file, local) as NodeConfig
 }
 
 /**
@@ -28,5 +29,5 @@ export function parseNodeConfig(text: string, file: string, local?: LocalFile): 
  * @throws ConfigError (`ERR_BAD_CONFIG`), with paths
  */
 export function checkNodeConfig(value: unknown): NodeConfig {
-  return core.checkNodeConfig(LIBRARY_FEATURES, value)
+  return core.checkNodeConfig(LIBRARY_FEATURES, value) as NodeConfig
 }

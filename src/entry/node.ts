@@ -16,8 +16,6 @@ export type {
   EthernetLinkConfig,
   LinkConfig,
   LocalFile,
-  NodeConfig,
-  NodeConfigInput,
   OwnLinkConfig,
   RouteConfig,
   TapLinkConfig,
@@ -42,8 +40,6 @@ export type {
   EchoRequest,
   EchoResult,
   ListenOptions,
-  Network,
-  NetworkFactory,
   PartCounters,
   StreamListener,
   StreamOptions,
@@ -51,14 +47,22 @@ export type {
 export type {
   CloseReport,
   LinkStatus,
-  NodeOptions,
-  NodeStatus,
 } from '../node/node.ts'
 export type { InstanceView, QueueView, StreamView } from '../node/plumbing/plumbing.ts'
-export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
-export type { OwnService, OwnServiceContext } from '../node/services/own/start.ts'
+export type { RunningService } from '../node/services/declaration.ts'
 export type { Deviation, DeviationKind, LinkLateness, ProcessStall, Verdict } from '../stack/base/verdict.ts'
 export { makeStateDirectory } from '../stack/host/socket-file.ts'
 export { ControlClient } from './control-client.ts'
 export { type CreationListener, Node } from './node-class.ts'
 export { checkNodeConfig, parseNodeConfig, readNodeConfig } from './node-config.ts'
+export type {
+  Network,
+  NetworkFactory,
+  NodeConfig,
+  NodeConfigInput,
+  NodeOptions,
+  NodeStatus,
+  OwnService,
+  OwnServiceContext,
+  ServiceContext,
+} from './node-types.ts'

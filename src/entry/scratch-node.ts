@@ -3,11 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { VirtualDisk } from '../lab/sim/disk.ts'
-import { checkNodeConfig } from '../node/config/config.ts'
 import { HostMachine } from '../stack/machine/host.ts'
 import type { Incarnation } from '../stack/machine/machine.ts'
-import { FEATURES } from './features.ts'
 import { Node } from './node-class.ts'
+import { checkNodeConfig } from './node-config.ts'
 
 class ScratchMachine extends HostMachine {
   override beginLife(): Incarnation {
@@ -28,7 +27,7 @@ export async function withScratchNode<T>(
   file: object,
   use: (node: Node, directory: string) => Promise<T>,
 ): Promise<T> {
-  const config = checkNodeConfig(FEATURES, { version: 1, name: 'scratch', ...file })
+  const config = checkNodeConfig({ version: 1, name: 'scratch', ...file })
   const node = await Node.start(config, { machine: new ScratchMachine(null) })
   node.loop.hold()
   const directory = mkdtempSync(join(tmpdir(), 'putnext-course-'))

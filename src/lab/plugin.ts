@@ -79,7 +79,7 @@ export interface LabNodeKeys extends KeySet {
   /** Mappings in which a node's entries are added to those of `defaults.node`. Any other key replaces its default. */
   readonly addedUp?: readonly string[]
   /** Keys that only commands read, from the node's field of the same name. A change does not restart the node. */
-  readonly forCommands?: readonly (keyof LabNode)[]
+  readonly forCommands?: readonly string[]
 }
 
 /** A lab file while it is read. */
@@ -97,7 +97,7 @@ export interface LabReading<Input extends LabInput = LabInput> {
 }
 
 /** Keys that are added to a node file, or that replace those that it has. */
-export type NodeKeys = Partial<NodeConfigInput>
+export type NodeKeys = Readonly<Record<string, unknown>>
 
 export interface LabCertifier {
   /** Returns true if the node gets a certificate, so that its services ask callers for theirs. */
@@ -141,7 +141,7 @@ export interface NodeHome {
 
 export interface LabSupervision {
   /** The nodes whose files have this key are supervised. In mode `netns`, their own process does that. */
-  readonly key: keyof NodeConfig
+  readonly key: string
   /** Modes `inproc` and `sim`: called before the lab starts a node. */
   keysOf(node: LabNode, home: NodeHome): NodeKeys | undefined
   /** Modes `inproc` and `sim`, and a `World`: loads the class of the supervisors. Each node gets its own. */

@@ -9,7 +9,6 @@ import type { HookWork } from './features.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { ConfiguredParts } from './running/apply-settings.ts'
 import type { MetricFamily } from './status/metrics.ts'
-import type { NodeStatus } from './status/node-status.ts'
 
 /** The insides of a node that the hooks of its start may use. */
 export interface StartContext extends ConfiguredParts {
@@ -25,8 +24,8 @@ export interface LifeHooks<Host> {
   beforeServices?(node: Host, start: StartContext): HookWork
   /** Runs on the first processor after the services or their agent, and before programs in other processes can connect. */
   afterServices?(node: Host, start: StartContext): HookWork
-  /** Returns its fields of `GET /status`. Add their types to the interface `NodeStatus`. */
-  status?(node: Host): Partial<NodeStatus>
+  /** Returns its fields of `GET /status`. */
+  status?(node: Host): object
   /** Returns its gauges for `GET /metrics`. */
   gauges?(node: Host): MetricFamily[]
   /** Runs on each processor before the network closes, also after a failed start. `delivers` is false on a kill. */

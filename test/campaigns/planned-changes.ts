@@ -2,7 +2,7 @@
 
 import { FEATURES } from '../../src/entry/features.ts'
 import type { Node } from '../../src/entry/node.ts'
-import { declaredServices } from '../../src/node/config/services.ts'
+import { declaredServices, optionsOf } from '../../src/node/config/services.ts'
 import type { PlannedRecord } from './planned-judge.ts'
 
 /** A key below `services`, and its new value. */
@@ -66,7 +66,7 @@ export async function judgeChange(
   )
   for (const [key] of declaredServices(FEATURES))
     record.require(
-      after.has(key) === (node.config.services[key] !== null),
+      after.has(key) === (optionsOf(node.config.services, key) !== null),
       `${name} is not applied to ${key}`,
     )
   record.require(node.member?.hasLeft !== true, `after ${name}, ${node.name} has left its cluster`)

@@ -10,10 +10,21 @@ const RELEASED_TWICE = ['AttachOptions', 'Check', 'CopyPlace', 'Program', 'Servi
 const WITH_FEATURES = [
   'ControlClient',
   'CreationListener',
-  'GuestNetwork',
   'InprocLab',
+  'InprocOptions',
+  'LabNode',
+  'Network',
+  'NetworkFactory',
   'Node',
-  'StartedLab',
+  'NodeConfig',
+  'NodeConfigInput',
+  'NodeOptions',
+  'NodeStatus',
+  'OwnService',
+  'OwnServiceContext',
+  'ServiceContext',
+  'ServicesConfig',
+  'Topology',
   'World',
 ]
 const EXPORTED_TYPE = /(?<=^export (?:abstract )?(?:interface|type|class) )\w+/gm

@@ -76,7 +76,9 @@ function describeExport(value, classes) {
     one => one.name === value.name && members(value.prototype).every(name => one.members.has(name)),
   )
   const { hidden } = declared ?? classes.find(one => one.name === value.name) ?? {}
-  return set(all.filter(name => !hidden?.has(name.replace('static ', ''))))
+  const own = set(all.filter(name => !hidden?.has(name.replace('static ', ''))))
+  // An entry point's class has the members of the core's class of the same name.
+  return parent.name === value.name ? Object.assign({}, describeExport(parent, classes), own) : own
 }
 
 /** @param {string} root @returns {Promise<Surface>} */

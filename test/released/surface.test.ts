@@ -62,6 +62,10 @@ const BREAKS: readonly Break[] = [
       name => `exports > ./node > ControlClient > ${name} is gone`,
     ),
   },
+  {
+    step: "The method `find` of a service's context is gone from its type",
+    losses: ['OwnServiceContext.find is gone', 'ServiceContext.find is gone'],
+  },
   { step: '`signedCode.prepare` takes only the path', losses: ['CodeGate.prepare(strip) is gone'] },
   {
     step: 'Write `lab.address(node)` for `lab.kernelAddress(node)`',

@@ -13,12 +13,11 @@ import { PeopleChangeKind, StoreV1Client } from '../../src/distributed/store/pro
 import { ClientQuotas } from '../../src/distributed/store/server/client-quotas.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
 import { ServedStore } from '../../src/distributed/store/server/served.ts'
-import type { Node } from '../../src/entry/node.ts'
+import type { Node, NodeConfig } from '../../src/entry/node.ts'
 import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { connectEtcd, EtcdApi } from '../../src/features/store/service/etcd-client/connect.ts'
 import { EtcdLink } from '../../src/features/store/service/etcd-client/link.ts'
-import type { NodeConfig } from '../../src/node/config/config.ts'
 import { memberConfig, place, routerConfig, storeConfig, text } from './site.ts'
 
 const PROCEDURES = [

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import type { NodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
-import type { NodeConfig } from '../../src/node/config/config.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 /** As nodes have it by default. */

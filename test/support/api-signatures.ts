@@ -5,8 +5,6 @@ import {
   namesDeclaredBy,
   type SyntaxNode,
 } from '../../scripts/project/build/exported-names.mjs'
-import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
-import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { sourceFile } from './api.ts'
 
 export interface Signature {
@@ -72,6 +70,30 @@ export function isFunction(statement: SyntaxNode): boolean {
   return (params ?? declarations?.[0].init?.params) !== undefined
 }
 
+const KEYWORDS: Readonly<Record<string, string>> = {
+  ClassDeclaration: 'class',
+  TSInterfaceDeclaration: 'interface',
+  TSTypeAliasDeclaration: 'type',
+}
+
+/** Whether a type of `src/entry` only adds the features' members to one of the core, which a reader cannot see. */
+const extendsCore = (path: string, node: SyntaxNode): boolean =>
+  path.startsWith('src/entry/') && /\bCore[A-Z]/.test(codeOf(sourceFile(path).text, node))
+
+/** The core's members come first, in their order, with the entry point's own version of each. */
+function coreFirst(own: readonly Signature[], bases: readonly (readonly Signature[])[]): Signature[] {
+  const made = own.filter(({ code }) => /^(new|static) /.test(code))
+  const all = [
+    ...made,
+    ...bases
+      .toReversed()
+      .flat()
+      .filter(({ name }) => name !== 'constructor'),
+    ...own,
+  ]
+  return [...new Map(all.map(one => [one.name, one])).values()]
+}
+
 /** The signature of a function or constant, or the head of a class or type. */
 export function signatureOf(name: string, { path, statement }: Declared): string {
   const { text } = sourceFile(path)
@@ -83,6 +105,7 @@ export function signatureOf(name: string, { path, statement }: Declared): string
     return `${name}${literalOf(text, init) || codeOf(text, id.typeAnnotation)}`
   }
   const head = name + codeOf(text, typeParameters)
+  if (extendsCore(path, node)) return `${KEYWORDS[type]} ${head}`
   if (type === 'TSTypeAliasDeclaration') {
     const code = codeOf(text, typeAnnotation)
     // A type that is derived from a value names only things that the reader cannot see.
@@ -92,8 +115,7 @@ export function signatureOf(name: string, { path, statement }: Declared): string
   const bases = (superClass ? [superClass] : (node['extends'] ?? [])).map((one: SyntaxNode) =>
     codeOf(text, one),
   )
-  const kind = type === 'ClassDeclaration' ? 'class' : 'interface'
-  return `${kind} ${head}${bases.length === 0 ? '' : ` extends ${bases.join(', ')}`}`
+  return `${KEYWORDS[type]} ${head}${bases.length === 0 ? '' : ` extends ${bases.join(', ')}`}`
 }
 
 /** The declaration of a name that a file declares or imports from another of our files. */
@@ -136,23 +158,6 @@ function membersIn(path: string, nodes: readonly SyntaxNode[], className = ''): 
   return members.filter(({ name }) => !internal.includes(name))
 }
 
-let plugins: string[] | undefined
-
-/** The members that plug-ins add with `declare module`, such as `node.member`. */
-function addedMembers(target: string, name: string): Signature[] {
-  plugins ??= filesUnder(PACKAGE_ROOT, 'src', /(?<!\.test)\.ts$/).filter(path =>
-    /^declare module '\./m.test(readSource(PACKAGE_ROOT, path)),
-  )
-  return plugins.flatMap(path =>
-    sourceFile(path)
-      .body.filter(({ type, id }) => type === 'TSModuleDeclaration' && id.value !== undefined)
-      .filter(({ id }) => posix.join(posix.dirname(path), id.value) === target)
-      .flatMap(({ body }): SyntaxNode[] => body.body)
-      .filter(({ id }) => id?.name === name)
-      .flatMap(({ body }) => membersIn(path, body.body)),
-  )
-}
-
 /** A property of an object literal. In a Valibot schema, `v.optional` shows that it is optional, and its default. */
 function propertyCode(text: string, name: string, { kind, value }: SyntaxNode): string {
   if (kind === 'get') return name + codeOf(text, value.returnType)
@@ -174,6 +179,18 @@ function derivedMembers(path: string, name: string): Signature[] {
         return { name: key, code: propertyCode(text, key, node), comment: commentBefore(text, node['start']) }
       })
   })
+}
+
+/** Puts the type arguments that a declaration gives to its base in place of the base's type parameters. */
+function withArguments(path: string, base: SyntaxNode, child: SyntaxNode, members: Signature[]): Signature[] {
+  const given: SyntaxNode[] = (base['typeArguments'] ?? child['superTypeArguments'])?.params ?? []
+  const [declared] = find(path, (base['expression'] ?? base).name)
+  const parameters: SyntaxNode[] =
+    (declared && declarationOf(declared.statement)['typeParameters']?.params) ?? []
+  const values = new Map(
+    parameters.map((one, at) => [one['name'].name, codeOf(sourceFile(path).text, given[at])]),
+  )
+  return members.map(one => ({ ...one, code: one.code.replace(/\w+/g, word => values.get(word) || word) }))
 }
 
 /** The members that a type, or a base after `extends`, contributes. */
@@ -211,10 +228,18 @@ export function membersOf(
   className?: string,
 ): Signature[] {
   const { type, id, body, typeAnnotation, superClass, extends: bases = [] } = declarationOf(statement)
-  if (type === 'TSTypeAliasDeclaration') return membersOfType(path, typeAnnotation, described)
+  const isWhole = extendsCore(path, declarationOf(statement))
+  if (type === 'TSTypeAliasDeclaration') return isWhole ? [] : membersOfType(path, typeAnnotation, described)
   if (!/^(Class|TSInterface)Declaration$/.test(type)) return []
-  const own = [...membersIn(path, body.body, className ?? id.name), ...addedMembers(path, id.name)]
+  const own = membersIn(path, body.body, className ?? id.name)
   const parents: SyntaxNode[] = superClass ? [superClass] : bases
+  if (isWhole)
+    return coreFirst(
+      own,
+      parents.map(parent =>
+        withArguments(path, parent, declarationOf(statement), membersOfType(path, parent, described)),
+      ),
+    )
   const inherited = parents.flatMap(parent => membersOfType(path, parent, described))
   const isReplaced = (name: string): boolean => name === 'constructor' || own.some(one => one.name === name)
   return [...own, ...inherited.filter(({ name }) => !isReplaced(name))]

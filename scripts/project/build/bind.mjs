@@ -19,7 +19,7 @@ const EXPORT = /^export \{(?: ([^}\n]+) )?\};(?=\s*(?:\/\/# sourceMappingURL=\S+
 /** Compiled enums and decorated classes have `let` too, but keep the value that they have once the chunk has run. */
 const VARIABLE = /^let ([\w$]+)(?![\w$]| = (?:[\w$]+ = )?class | = (?:\/\* @__PURE__ \*\/ )?\(?function\()/gm
 /** Statements that cannot stand in a function. */
-const ONLY_IN_MODULES = /^(?:const [^=\n]+ = await [\w$]+\(\)|export \{.*\} from ".*");$/m
+const ONLY_IN_MODULES = /^(?:const [^=\n]+ = await [\w$]+\([\w$]*\)|export \{.*\} from ".*");$/m
 
 /** src/entry/start/start.ts defines this function. */
 export const RUN_ONCE = '(globalThis[Symbol.for("putnext.runOnce")] ?? (run => run()))'

@@ -5,7 +5,6 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, posix } from 'node:path'
 import { promisify } from 'node:util'
-import { inlineAugmentations } from './augmentations.mjs'
 import { COMPILER_ENVIRONMENT } from './compiler.mjs'
 import { buildInputs } from './inputs.mjs'
 
@@ -69,10 +68,6 @@ async function compile(root, folder) {
 /** @param {string} root @param {string} folder as for {@link compile} @param {readonly string[]} entries */
 async function bundle(root, folder, entries) {
   const [{ build }, { dts }] = await Promise.all([import('rolldown'), import('rolldown-plugin-dts')])
-  const read = (/** @type {string} */ path) => readFileSync(folder + path, 'utf8')
-  const files = new Map([...typesReached(entries, read)].map(path => [path, read(path)]))
-  inlineAugmentations(files)
-  for (const [path, text] of files) writeFileSync(folder + path, text)
   await build({
     cwd: root,
     input: Object.fromEntries(entries.map(path => [path.replace(/^dist\/|\.ts$/g, ''), folder + path])),

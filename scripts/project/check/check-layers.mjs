@@ -52,7 +52,7 @@ const PART_BY_FOLDER = {
   cli: COMMANDS,
   bench: COMMANDS,
   'plugin.ts': COMMANDS,
-  'declare-feature.ts': COMMANDS,
+  'product-feature.ts': COMMANDS,
 }
 /** A service sees sockets, and not the protocols behind them. */
 const FOR_SERVICES = on('stack', 'base host machine streams checks transport socket')
@@ -111,7 +111,7 @@ export const ALLOWED = {
   'tools/cli': [...CORE, ...on('tools', 'timeline view copies bench sweep')],
 
   [SERVICES]: [...FOR_SERVICES, ...NODE, ...LIBRARIES],
-  [HOOKS]: [...CORE, ...LIBRARIES, 'distributed/campaign', SERVICES],
+  [HOOKS]: [...CORE, ...LIBRARIES, 'distributed/campaign', 'tools/view', SERVICES],
   [COMMANDS]: [
     ...CORE,
     ...LIBRARIES,

@@ -98,7 +98,10 @@ export function inCluster(
 ): ServicesConfig {
   const completed = configured(features, services).map(({ name, info, options }) => [
     name,
-    info.inCluster?.(options, cluster) ?? options,
+    (info as { inCluster?(options: unknown, cluster: ClusterConfig): unknown }).inCluster?.(
+      options,
+      cluster,
+    ) ?? options,
   ])
   return { ...services, ...Object.fromEntries(completed) }
 }

@@ -1,19 +1,19 @@
 /** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
 
-import type { Node } from '../../node/node.ts'
 import type { NodeFeature } from '../../node/plugin.ts'
 import type { StartContext } from '../../node/steps.ts'
 import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { ProductNode } from '../shared/product-types.ts'
 import { credentialsOf } from '../trust/in-node.ts'
 import type { NodeAudit } from './node-audit.ts'
 
 const audits = new WeakMap<Runtime, NodeAudit>()
 
 /** Returns null if the node keeps no audit log. */
-export const auditLogOf = ({ runtime }: Node): NodeAudit | null => audits.get(runtime) ?? null
+export const auditLogOf = ({ runtime }: ProductNode): NodeAudit | null => audits.get(runtime) ?? null
 
-async function openLog(node: Node, { directory, modules }: StartContext): Promise<void> {
+async function openLog(node: ProductNode, { directory, modules }: StartContext): Promise<void> {
   if (node.config.audit!.requireSigned)
     barInspector(`${node.name} accepts only signed changes (audit.requireSigned)`)
   const { NodeAudit } = await import('./node-audit.ts')
@@ -23,6 +23,7 @@ async function openLog(node: Node, { directory, modules }: StartContext): Promis
 }
 
 export const auditInNode: Partial<NodeFeature> = {
-  beforeServices: (node, start) => node.config.trust && node.config.audit && openLog(node, start),
+  beforeServices: (node: ProductNode, start) =>
+    node.config.trust && node.config.audit && openLog(node, start),
   servicesClosed: (node, delivers) => auditLogOf(node)?.log.close(delivers),
 }

@@ -1,25 +1,18 @@
 /** The audit log. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
+import type { ProductConfig } from '../shared/product-types.ts'
 import { auditInNode, auditLogOf } from './in-node.ts'
 import { auditInLab } from './lab/in-lab.ts'
 import { auditSchema } from './options.ts'
 
-declare module '../../node/config/schema.ts' {
-  interface PluginKeys {
-    audit: typeof auditSchema
-  }
-}
-
-export type * from './lab/in-lab.ts'
-
-export const auditFeature = declareFeature({
+export const auditFeature: ProductFeature = {
   name: 'audit',
   ...auditInNode,
   keys: { audit: auditSchema },
   keysBefore: 'services',
-  check({ audit, trust }, say) {
+  check({ audit, trust }: ProductConfig, say) {
     if (audit !== undefined && trust === undefined)
       say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   },
@@ -45,5 +38,5 @@ export const auditFeature = declareFeature({
   ...auditInLab,
   topics: { Security: ['audit'] },
   commands: async () => (await import('./cli/audit-commands.ts')).AUDIT_COMMANDS,
-  dryRun: async config => ({ config, folders: { audit: config.audit?.directory } }),
-})
+  dryRun: async (config: ProductConfig) => ({ config, folders: { audit: config.audit?.directory } }),
+}

@@ -24,5 +24,5 @@ it.each([
     services: { balancer: farms.map(farm => ({ address: '10.0.0.9', port: 80, check: 'none', ...farm })) },
   }
   expect(() => checkNodeConfig(file)).toThrow(message)
-  await expect(Node.start(v.parse(nodeSchema(FEATURES), file), { shim: null })).rejects.toThrow()
+  await expect(Node.open(FEATURES, v.parse(nodeSchema(FEATURES), file), { shim: null })).rejects.toThrow()
 })

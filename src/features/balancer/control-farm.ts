@@ -4,8 +4,8 @@ import * as v from 'valibot'
 import { text } from '../../node/base/check-request.ts'
 import type { RouteHandler } from '../../node/control/control-plugin.ts'
 import type { BalancerStatus, FarmRequest } from '../../node/control/farm-messages.ts'
-import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { ProductNode } from '../shared/product-types.ts'
 import { balancer as balancerService } from './service/declaration.ts'
 import { readBackend } from './service/read-address.ts'
 import type { BalancerService } from './service/service.ts'
@@ -34,7 +34,7 @@ export const changeRoute: RouteHandler = {
 }
 
 /** @throws StackError `ERR_NOT_FOUND` */
-function balancerOf({ services, name }: Node): BalancerService {
+function balancerOf({ services, name }: ProductNode): BalancerService {
   const service = services.find(balancerService)?.running.service
   if (service !== undefined) return service
   throw new StackError('ERR_NOT_FOUND', `${name} balances nothing`, {

@@ -1,16 +1,10 @@
 /** The load balancer. */
 
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
 import { balancerInLab } from './lab/in-lab.ts'
 import { balancer } from './service/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    balancer: typeof balancer
-  }
-}
-
-export const balancerFeature = declareFeature({
+export const balancerFeature: ProductFeature = {
   name: 'balancer',
   services: { balancer },
   effects: {
@@ -38,4 +32,4 @@ export const balancerFeature = declareFeature({
   ...balancerInLab,
   topics: { 'RPC and services': ['farm'] },
   commands: async () => (await import('./cli/balancer-commands.ts')).BALANCER_COMMANDS,
-})
+}

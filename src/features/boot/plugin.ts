@@ -1,16 +1,10 @@
 /** Machines that boot from the network. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
 import { boot } from './service/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    boot: typeof boot
-  }
-}
-
-export const bootFeature = declareFeature({
+export const bootFeature: ProductFeature = {
   name: 'boot',
   services: { boot },
   effects: {
@@ -40,4 +34,4 @@ export const bootFeature = declareFeature({
   ],
   topics: { 'Fleet management': ['boot'] },
   commands: async () => (await import('./cli/boot-commands.ts')).BOOT_COMMANDS,
-})
+}

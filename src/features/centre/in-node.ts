@@ -1,42 +1,32 @@
 /** The centre in a `Node`: the follower of a managed one, and the metrics of a centre. */
 
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
-import type { Node } from '../../node/node.ts'
 import type { NodeFeature } from '../../node/plugin.ts'
+import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { CallTally, callTallies } from '../../stack/transport/call-tally.ts'
-import type { Keeping } from './managed/image.ts'
-import type { FollowerStatus, NodeFollower } from './managed/node-parts.ts'
+import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
+import type { ManagedOptions } from './managed/image.ts'
+import type { NodeFollower } from './managed/node-parts.ts'
 import { centre as centreService } from './service/declaration.ts'
 import { NODE_TROUBLES } from './service/protocol/overview.ts'
-
-declare module '../../node/node-options.ts' {
-  interface NodeOptions {
-    /** The images and the restarts of a node whose file has `centre`. */
-    readonly keeper?: Keeping
-  }
-}
-
-declare module '../../node/status/node-status.ts' {
-  interface NodeStatus {
-    /** Only a managed node has it. */
-    readonly centre?: FollowerStatus
-  }
-}
 
 const followers = new WeakMap<Runtime, NodeFollower>()
 
 /** Returns null unless the node is managed. */
-export const followerOf = ({ runtime }: Node): NodeFollower | null => followers.get(runtime) ?? null
+export const followerOf = ({ runtime }: ProductNode): NodeFollower | null => followers.get(runtime) ?? null
 
-async function openFollower(node: Node, start: StartContext): Promise<void> {
+async function openFollower(node: ProductNode, start: StartContext): Promise<void> {
   const { CentreFollower } = await import('./managed/follower.ts')
-  followers.set(node.runtime, await CentreFollower.open(node, start, start.options.keeper))
+  followers.set(
+    node.runtime,
+    await CentreFollower.open(node, start, (start.options as ManagedOptions).keeper),
+  )
 }
 
-function gauges({ services }: Node): MetricFamily[] {
+function gauges({ services }: ProductNode): MetricFamily[] {
   const centre = services.find(centreService)?.running
   const { nodes, upgrade } = centre?.term?.fleet() ?? {}
   const troubled = NODE_TROUBLES.map(trouble => ({
@@ -61,7 +51,7 @@ export const centreInNode: Partial<NodeFeature> = {
       env[KEEPER_VARIABLE] === undefined
         ? null
         : (await import('./keeper/supervised-child.ts')).joinSupervisor(),
-    manages: config => config.centre !== undefined,
+    manages: (config: ProductConfig) => config.centre !== undefined,
     loadSupervisor: async () => (await import('./keeper/keep-node.ts')).keepNode,
     insteadOfServices: openFollower,
     started: node => followerOf(node)?.start(),
@@ -74,7 +64,7 @@ export const centreInNode: Partial<NodeFeature> = {
     return follower === null ? {} : { centre: follower.status() }
   },
   gauges,
-  joinProcessor({ config, runtime }) {
+  joinProcessor({ config, runtime }: ProgramNode & { config: ProductConfig }) {
     if (config.centre !== undefined) callTallies.set(runtime, new CallTally())
   },
 }

@@ -1,13 +1,8 @@
 /** Members of a cluster, and the work that they share. */
 
-import {
-  type ClusterConfig,
-  clusterSchema,
-  inCluster,
-  type StoreLocation,
-} from '../../distributed/serving/cluster-options.ts'
-import type { StoreClient } from '../../distributed/store/client/client.ts'
-import { declareFeature } from '../shared/declare-feature.ts'
+import { clusterSchema, inCluster } from '../../distributed/serving/cluster-options.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
+import type { ProductConfig } from '../shared/product-types.ts'
 import { CLUSTER_EVENTS } from './lab/events.ts'
 import { clusterInLab } from './lab/in-lab.ts'
 import { jobs } from './service/jobs/declaration.ts'
@@ -16,52 +11,12 @@ import { member } from './service/member/declaration.ts'
 import { programs } from './service/moving/declaration.ts'
 import { shareStores } from './shared-stores.ts'
 
-declare module '../../node/config/schema.ts' {
-  interface PluginKeys {
-    cluster: typeof clusterSchema
-  }
-}
-
-declare module '../../node/config/services.ts' {
-  interface Services {
-    member: typeof member
-    mapreduce: typeof mapreduce
-    jobs: typeof jobs
-    programs: typeof programs
-  }
-}
-
-declare module '../../node/services/declaration.ts' {
-  interface ServiceContext {
-    /**
-     * The node's client of a store, which its services share and which ends with the last of them. Its calls wait
-     * until the store can be reached.
-     * @param location - the cluster's store by default
-     * @param event - name of the warning in the log if the store cannot be reached at first
-     */
-    store(location?: StoreLocation, event?: string): Promise<StoreClient>
-    /** The key `cluster` of the node file, if it has one. */
-    readonly cluster?: ClusterConfig | null | undefined
-  }
-  interface NodeOutline {
-    readonly cluster?: ClusterConfig | undefined
-  }
-  interface ServiceInfo<Options> {
-    /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
-    readonly usesClusterStore?: boolean
-    /** Fills in the service's options from the `cluster` key of the node file. */
-    inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
-  }
-}
-
-export type * from './lab/in-lab.ts'
-
-export const clusterFeature = declareFeature({
+export const clusterFeature: ProductFeature = {
   name: 'cluster',
   keys: { cluster: clusterSchema },
   keysBefore: 'trust',
   sharedKeys: ['cluster'],
-  complete: (config, features) => ({
+  complete: (config: ProductConfig, features) => ({
     ...config,
     services: inCluster(features, config.services, config.cluster),
   }),
@@ -88,4 +43,4 @@ export const clusterFeature = declareFeature({
     'Batch jobs': ['job', 'mapreduce', 'mapreduce-filter'],
   },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
-})
+}

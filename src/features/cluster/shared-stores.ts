@@ -1,16 +1,17 @@
 /** The clients of stores that the services of a node share. */
 
 import { NO_CLUSTER } from '../../distributed/serving/cluster-options.ts'
+import type { ClusterServiceContext } from '../../distributed/serving/cluster-service.ts'
 import type { SharedStore } from '../../distributed/store/client/lazy-store.ts'
-import type { ServiceHooks, ServicesHost } from '../../node/running/hooks.ts'
-import type { ServiceContext } from '../../node/services/declaration.ts'
+import type { ServiceHooks } from '../../node/running/hooks.ts'
+import type { ProductHost } from '../shared/product-types.ts'
 import { store as ownStore } from '../store/service/store/declaration.ts'
 
-export function shareStores(node: ServicesHost): ServiceHooks {
+export function shareStores(node: ProductHost): ServiceHooks {
   /** By their addresses and port. */
   const stores = new Map<string, { readonly shared: SharedStore; readonly users: Set<object> }>()
   const clientFor =
-    (user: object): ServiceContext['store'] =>
+    (user: object): ClusterServiceContext['store'] =>
     async (location, event = 'cluster.no-store') => {
       const { SharedStore } = await import('../../distributed/store/client/lazy-store.ts')
       const { store, port } = location ?? node.config.cluster ?? NO_CLUSTER

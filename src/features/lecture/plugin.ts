@@ -1,16 +1,10 @@
 /** Elections, fallacies and attacks, for teaching. */
 
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
 import { LECTURE_EVENTS } from './lab/events.ts'
 import { election } from './service/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    election: typeof election
-  }
-}
-
-export const lectureFeature = declareFeature({
+export const lectureFeature: ProductFeature = {
   name: 'lecture',
   services: { election },
   effects: {
@@ -21,4 +15,4 @@ export const lectureFeature = declareFeature({
   players: async () => (await import('./lab/players.ts')).PLAYERS,
   topics: { 'Simulation and teaching': ['election', 'course'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
-})
+}

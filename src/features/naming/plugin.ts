@@ -1,24 +1,17 @@
 /** Services by name, and the DNS server. */
 
-import type { Node } from '../../node/node.ts'
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
+import type { ProductNode } from '../shared/product-types.ts'
 import { names } from './service/declaration.ts'
 import { dns } from './service/dns/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    names: typeof names
-    dns: typeof dns
-  }
-}
-
 /** Resolves once other nodes can find the services that this node announces. */
-export async function untilAnnounced(node: Node): Promise<void> {
+export async function untilAnnounced(node: ProductNode): Promise<void> {
   await node.serving()
   await node.services.find(names)?.running.announced
 }
 
-export const namingFeature = declareFeature({
+export const namingFeature: ProductFeature = {
   name: 'naming',
   services: { names, dns },
   effects: { harmless: ['services.dns.domain'] },
@@ -37,4 +30,4 @@ export const namingFeature = declareFeature({
     typeof names === 'object' && 'announce' in names ? control.announced() : undefined,
   topics: { 'RPC and services': ['name'] },
   commands: async () => (await import('./cli/name-commands.ts')).NAME_COMMANDS,
-})
+}

@@ -1,15 +1,9 @@
 /** The file server. */
 
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
 import { nfs } from './service/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    nfs: typeof nfs
-  }
-}
-
-export const nfsFeature = declareFeature({
+export const nfsFeature: ProductFeature = {
   name: 'nfs',
   services: { nfs },
   effects: {
@@ -22,4 +16,4 @@ export const nfsFeature = declareFeature({
   },
   topics: { 'RPC and services': ['fs'] },
   commands: async () => (await import('./cli/fs-commands.ts')).FS_COMMANDS,
-})
+}

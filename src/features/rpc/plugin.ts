@@ -1,22 +1,13 @@
 /** Remote procedure calls and rpcbind. */
 
 import { rpcmod } from '../../distributed/rpc/channel/rpcmod.ts'
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
 import { RPC_EVENTS } from './lab/events.ts'
 import { transportInLab } from './lab/in-lab.ts'
 import { rpcbind } from './service/declaration.ts'
 import { transportHooks } from './transport-key.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    rpcbind: typeof rpcbind
-  }
-}
-
-export type * from './lab/in-lab.ts'
-export type * from './transport-key.ts'
-
-export const rpcFeature = declareFeature({
+export const rpcFeature: ProductFeature = {
   name: 'rpc',
   ...transportHooks,
   builtinModules: [rpcmod],
@@ -36,4 +27,4 @@ export const rpcFeature = declareFeature({
   ...transportInLab,
   topics: { 'RPC and services': ['rpc', 'rpcgen'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
-})
+}

@@ -1,6 +1,7 @@
 /** The key `transport` of node files, which moves all RPC of a node from TCP to a user's transport. */
 import * as v from 'valibot'
 import type { NodeFeature } from '../../node/plugin.ts'
+import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
 
 export const transportKey = (text: string) =>
   v.pipe(
@@ -14,22 +15,16 @@ const ofNode = transportKey(
     'List its file under modules',
 )
 
-declare module '../../node/config/schema.ts' {
-  interface PluginKeys {
-    transport: typeof ofNode
-  }
-}
-
 export const transportHooks: Partial<NodeFeature> = {
   keys: { transport: ofNode },
   keysBefore: 'services',
-  check({ kind, transport = 'tcp' }, reportError) {
+  check({ kind, transport = 'tcp' }: ProductConfig, reportError) {
     if (kind === 'switch' && transport !== 'tcp') reportError(['transport'], 'a switch has no transports')
   },
-  beforeServices(node) {
+  beforeServices(node: ProductNode) {
     const { transport = 'tcp' } = node.config
     if (transport === 'tcp') return undefined
     return node.services.still(async () => (await import('./use-transport.ts')).useTransport(node, transport))
   },
-  status: ({ config: { transport = 'tcp' } }) => (transport === 'tcp' ? {} : { transport }),
+  status: ({ config: { transport = 'tcp' } }: ProductNode) => (transport === 'tcp' ? {} : { transport }),
 }

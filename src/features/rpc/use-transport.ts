@@ -2,14 +2,14 @@
 import { declaredServices, placedServices } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
-import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
 import { protocolHosts } from '../../stack/transport/custom.ts'
 import { type ChosenTransport, chooseTransport } from '../../stack/transport/rpc-transport.ts'
+import type { ProductNode } from '../shared/product-types.ts'
 
 /** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
-function calledPorts({ features, config }: Node): Set<number> {
+function calledPorts({ features, config }: ProductNode): Set<number> {
   const usual = declaredServices(features).map(([, { rpcPort }]) => rpcPort)
   const named = placedServices(features, config.services)
     .filter(({ info }) => info.rpcPort !== undefined)
@@ -28,7 +28,7 @@ function unknownTransport(name: string, reliable: readonly { readonly name: stri
 /** A running node keeps a transport whose file is no longer listed, but would not start again. @throws StackError */
 export async function checkTransportFile(
   features: Features,
-  { transport = 'tcp', modules, signing }: Node['config'],
+  { transport = 'tcp', modules, signing }: ProductNode['config'],
   directory: string,
 ): Promise<void> {
   if (transport === 'tcp') return
@@ -40,7 +40,7 @@ export async function checkTransportFile(
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` if the node lacks the transport, or it would get around a rule of a filter */
-export function useTransport(node: Node, name: string): void {
+export function useTransport(node: ProductNode, name: string): void {
   const installed = [...(protocolHosts.get(node.runtime)?.installed.values() ?? [])]
   const reliable = installed.filter(({ driver }) => driver !== undefined).map(one => one.definition)
   const found = reliable.find(definition => definition.name === name)

@@ -6,6 +6,7 @@ import type { ControlContext } from '../../node/control/context.ts'
 import type { RouteHandler } from '../../node/control/control-plugin.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { thrownMessage } from '../../stack/base/user-code.ts'
+import type { ProductServices } from '../shared/product-types.ts'
 import { stateMachines } from './service/declaration.ts'
 
 const callRequest = v.strictObject({ machine: text, call: text, argument: v.optional(v.unknown()) })
@@ -27,7 +28,8 @@ async function postCall({ node, body, signal }: ControlContext): Promise<Machine
   const all = node.services.hostedBy(stateMachines)
   const running = all.get(machine)
   if (running === undefined) {
-    const members = node.config.services.stateMachines?.[machine]?.members
+    const { stateMachines }: ProductServices = node.config.services
+    const members = stateMachines?.[machine]?.members
     const others = all.size === 0 ? 'name a node that runs it' : `it runs ${[...all.keys()].join(', ')}`
     throw new StackError('ERR_NOT_FOUND', `${node.name} does not run the state machine ${machine}`, {
       hint: members === undefined ? others : `name a node that does: ${members.join(', ')}`,

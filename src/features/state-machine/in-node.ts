@@ -3,20 +3,13 @@ import { isIP } from 'node:net'
 import { configuredMembers, parseMemberAddresses } from '../../distributed/state-machine/addresses.ts'
 import type { MachineMember } from '../../distributed/state-machine/member/member.ts'
 import type { StateMachineStatus } from '../../distributed/state-machine/member/start.ts'
-import type { Node } from '../../node/node.ts'
 import type { NodeFeature } from '../../node/plugin.ts'
 import { gauge } from '../../node/status/metrics.ts'
+import type { ProductConfig, ProductNode, ProductServices } from '../shared/product-types.ts'
 import { stateMachines } from './service/declaration.ts'
 import type { StateMachineEntry } from './service/options.ts'
 
-declare module '../../node/status/node-status.ts' {
-  interface NodeStatus {
-    /** The state machines that the node runs, by name; left out if there are none. */
-    readonly stateMachines?: Readonly<Record<string, StateMachineStatus>>
-  }
-}
-
-export const machineMembersOf = ({ services }: Node): [name: string, member: MachineMember][] =>
+export const machineMembersOf = ({ services }: ProductNode): [name: string, member: MachineMember][] =>
   [...services.hostedBy(stateMachines)].map(([name, { member }]) => [name, member])
 
 /** A node that runs a machine can ask its own member, also when all the listed ones have been replaced. */
@@ -27,7 +20,7 @@ function placesFor({ module, members = [], port }: StateMachineEntry) {
 
 export const stateMachinesInNode: Partial<NodeFeature> = {
   // A program in another process has only the node's names to find the members by.
-  complete(config) {
+  complete(config: ProductConfig) {
     const named = Object.entries(config.services.stateMachines ?? {})
       .map(([name, { members = [] }]) => [name, members.filter(one => isIP(one) !== 0)] as const)
       .filter(([, addresses]) => addresses.length > 0)
@@ -36,7 +29,7 @@ export const stateMachinesInNode: Partial<NodeFeature> = {
       : { ...config, hosts: { ...Object.fromEntries(named), ...config.hosts } }
   },
   aroundServices: ({ runtime }) => ({
-    prepare({ stateMachines }) {
+    prepare({ stateMachines }: ProductServices) {
       const entries = Object.entries(stateMachines ?? {})
       configuredMembers.set(runtime, new Map(entries.map(([name, entry]) => [name, placesFor(entry)])))
       return undefined

@@ -1,19 +1,12 @@
 /** Users' replicated state machines. */
 
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
+import type { ProductStatus } from '../shared/product-types.ts'
 import { stateMachinesInNode } from './in-node.ts'
 import { stateMachinesInLab } from './lab/in-lab.ts'
 import { stateMachines } from './service/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    stateMachines: typeof stateMachines
-  }
-}
-
-export type * from './in-node.ts'
-
-export const stateMachineFeature = declareFeature({
+export const stateMachineFeature: ProductFeature = {
   name: 'state-machine',
   ...stateMachinesInNode,
   services: { stateMachines },
@@ -35,9 +28,9 @@ export const stateMachineFeature = declareFeature({
     [/^machine\.follows$/, 'leads no more'],
   ],
   ...stateMachinesInLab,
-  statusText: async ({ stateMachines }) => ({
+  statusText: async ({ stateMachines }: ProductStatus) => ({
     lines:
       stateMachines && Object.values(stateMachines).map((await import('./cli/status-line.ts')).machineLine),
   }),
   moduleChecks: async exported => (await import('./cli/machine-checks.ts')).machineChecks(exported),
-})
+}

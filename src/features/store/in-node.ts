@@ -9,15 +9,6 @@ import { store } from './service/store/declaration.ts'
 
 export type DiskUser = 'store' | 'audit'
 
-declare module '../../node/status/node-status.ts' {
-  interface NodeStatus {
-    /** The parts whose last write found its disk full; left out if there are none. */
-    readonly fullDisks?: readonly DiskUser[]
-    /** Only a member of a replicated store that is unhealthy for lack of a leader has it. */
-    readonly storeHasNoLeader?: true
-  }
-}
-
 const serverOf = ({ services }: Node) => services.find(store)?.running.server
 
 /** The parts whose last write failed for lack of room, unless there is room again. */

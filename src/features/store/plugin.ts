@@ -1,24 +1,15 @@
 /** The store, its witness and its etcd port. */
 
 import { RAFT_RULE } from '../../distributed/store/protocol/port.ts'
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
+import type { ProductStatus } from '../shared/product-types.ts'
 import { storeInNode } from './in-node.ts'
 import { STORE_EVENTS } from './lab/events.ts'
 import { etcd } from './service/etcd/declaration.ts'
 import { store } from './service/store/declaration.ts'
 import { witness } from './service/witness/declaration.ts'
 
-declare module '../../node/config/services.ts' {
-  interface Services {
-    witness: typeof witness
-    store: typeof store
-    etcd: typeof etcd
-  }
-}
-
-export type * from './in-node.ts'
-
-export const storeFeature = declareFeature({
+export const storeFeature: ProductFeature = {
   name: 'store',
   ...storeInNode,
   services: { witness, store, etcd },
@@ -41,7 +32,7 @@ export const storeFeature = declareFeature({
   ],
   topics: { 'Replicated stores': ['kv', 'lease', 'txn', 'journal'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
-  statusText: async ({ fullDisks }) => ({
+  statusText: async ({ fullDisks }: ProductStatus) => ({
     warnings: fullDisks?.map(part => ({ message: `the ${part} disk is full: its last write failed` })),
   }),
-})
+}

@@ -1,14 +1,13 @@
 /** GET /access: the ports of a running node, and the callers that each admits. */
 
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import type { NodeConfig } from '../../node/config/config.ts'
 import { type PlacedService, placedServices, portsOf } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
-import type { Node } from '../../node/node.ts'
 import { kernelAddressOf } from '../../node/services/kernel-options.ts'
 import { tunnelPorts } from '../../node/status/listening.ts'
 import { ANYONE, listeningPorts, type PortAccess } from '../../node/status/port-access.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
+import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
 import { admittedBy, ownFrom } from './admitted.ts'
 import { ownCertificateProblem } from './in-node.ts'
 import type { CertificateProblem } from './own-certificate.ts'
@@ -37,14 +36,14 @@ export interface NodeAccess {
 /** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
 const WARN_MS_MAX = 30 * 86_400_000
 
-const callersOf = (features: Features, config: NodeConfig, service: string): readonly string[] =>
+const callersOf = (features: Features, config: ProductConfig, service: string): readonly string[] =>
   new Map(Object.entries(withDefaultRules(features, config.services, config.trust?.allow))).get(service) ??
   DEFAULT_CALLERS
 
 const isSamePort = (a: PortAccess, b: PortAccess): boolean =>
   a.protocol === b.protocol && a.port === b.port && (a.kernel === null) === (b.kernel === null)
 
-export async function describeAccess(node: Node): Promise<NodeAccess> {
+export async function describeAccess(node: ProductNode): Promise<NodeAccess> {
   const { config } = node
   const open = (await node.whole?.ports()) ?? listeningPorts(node.runtime)
   const declared = declaredPorts(node.features, config).map(one => {
@@ -75,7 +74,7 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
   }
 }
 
-function addressesOf({ info, options, entry }: PlacedService, { trust, transport = 'tcp' }: NodeConfig) {
+function addressesOf({ info, options, entry }: PlacedService, { trust, transport = 'tcp' }: ProductConfig) {
   const address = kernelAddressOf(entry)
   // A service that listens again on the kernel's sockets also stays on the node's stack.
   const endpoints = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
@@ -89,7 +88,7 @@ function addressesOf({ info, options, entry }: PlacedService, { trust, transport
   )
 }
 
-function declaredPorts(features: Features, config: NodeConfig): PortAccess[] {
+function declaredPorts(features: Features, config: ProductConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
   return placedServices(features, config.services).flatMap(owner =>
     addressesOf(owner, config).flatMap(({ plain = false, ...endpoint }): PortAccess[] => {
@@ -125,7 +124,7 @@ function declaredPorts(features: Features, config: NodeConfig): PortAccess[] {
 function named(
   one: PortAccess,
   declared: readonly PortAccess[],
-  { services, trust }: NodeConfig,
+  { services, trust }: ProductConfig,
 ): PortAccess {
   if (one.service !== 'program') return one
   const same = one.protocol === 'udp' ? declared.filter(({ port }) => port === one.port) : []
@@ -142,7 +141,7 @@ function named(
   return isFarm === true ? { ...one, service: 'balancer' } : one
 }
 
-const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
+const forwardedPorts = ({ services }: ProductConfig): PortAccess[] =>
   (services.balancer?.farms ?? [])
     .filter(({ mode }) => mode !== 'requests')
     .flatMap(({ protocol, ports }) =>
@@ -156,7 +155,7 @@ const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
       })),
     )
 
-async function certificatesOf({ runtime }: Node): Promise<CertificateValidity[]> {
+async function certificatesOf({ runtime }: ProductNode): Promise<CertificateValidity[]> {
   const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
   if (credentials === undefined) return []
   const { holderOf, parseCertificates } = await import('../../distributed/trust/certificates/certificate.ts')

@@ -1,13 +1,13 @@
 /** Names the callers that the gate of a guarded service admits, from the node's configuration. */
 
-import type { NodeConfig } from '../../node/config/config.ts'
 import type { PlacedService } from '../../node/config/services.ts'
 import { isGuarded } from '../../node/services/declaration.ts'
 import { ANYONE, ownCallers } from '../../node/status/port-access.ts'
 import { type Callers, DEFAULT_CALLERS } from '../../stack/socket/caller-gate.ts'
+import type { ProductConfig } from '../shared/product-types.ts'
 
 /** The service's own `from`, which also applies under `trust`. */
-export function ownFrom({ name, info, entry }: PlacedService, config: NodeConfig): Callers | undefined {
+export function ownFrom({ name, info, entry }: PlacedService, config: ProductConfig): Callers | undefined {
   if (!isGuarded(info)) return undefined
   const fromOf = (options: unknown) => (options as { readonly from?: Callers } | null)?.from
   const own = fromOf(entry) ?? (name === 'etcd' ? fromOf(config.services.store) : undefined)
@@ -17,7 +17,11 @@ export function ownFrom({ name, info, entry }: PlacedService, config: NodeConfig
 }
 
 /** The callers of a port on a node without `trust`. */
-export function admittedBy(owner: PlacedService, config: NodeConfig, isKernel: boolean): readonly string[] {
+export function admittedBy(
+  owner: PlacedService,
+  config: ProductConfig,
+  isKernel: boolean,
+): readonly string[] {
   const { name, info } = owner
   if (!isGuarded(info)) return ANYONE
   const { jobs, nfs } = config.services

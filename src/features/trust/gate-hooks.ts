@@ -1,10 +1,11 @@
 /** Puts the services, and the node's own calls, behind its `trust`. A node without it loads no gate. */
 
 import type { NodeGate } from '../../distributed/trust/gate/node-gate.ts'
-import type { ServiceHooks, ServicesHost } from '../../node/running/hooks.ts'
+import type { ServiceHooks } from '../../node/running/hooks.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
+import type { ProductHost } from '../shared/product-types.ts'
 
-export function gateHooks(node: ServicesHost): ServiceHooks {
+export function gateHooks(node: ProductHost): ServiceHooks {
   let gate: NodeGate | undefined
   return {
     prepare(services, load) {

@@ -7,30 +7,23 @@ import type {
 import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
 import { readKeyWord } from '../../distributed/trust/signatures/key-word.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import type { Node } from '../../node/node.ts'
 import type { NodeFeature } from '../../node/plugin.ts'
+import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import { processorTask } from '../../node/tasks/tasks.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
+import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
 import type { CertificateProblem } from './own-certificate.ts'
 import { authority } from './service/authority/declaration.ts'
 import type { AuthorityService } from './service/authority/service.ts'
-
-declare module '../../node/status/node-status.ts' {
-  interface NodeStatus {
-    readonly certificateProblem?: CertificateProblem
-    /** Present on the CA's node while other nodes are late in confirming a revocation. */
-    readonly overdueRevocation?: { readonly message: string; readonly hint: string }
-  }
-}
 
 export const credentialsOf = (runtime: Runtime): HeldCredentials | null =>
   ((trustOf(runtime) as TlsTrust | null)?.credentials as HeldCredentials | undefined) ?? null
 
 /** Returns null if the node is not a CA. */
-export const authorityOf = ({ services }: Node): AuthorityService | null =>
+export const authorityOf = ({ services }: ProductNode): AuthorityService | null =>
   services.find(authority)?.running.service ?? null
 
 /** The check of each node that has started with `trust`. Its code is loaded only then. */
@@ -40,14 +33,14 @@ const certificateChecks = new WeakMap<Runtime, () => CertificateProblem | null>(
 export const ownCertificateProblem = (runtime: Runtime): CertificateProblem | null =>
   certificateChecks.get(runtime)?.() ?? null
 
-async function trust(node: Node, { machine, directory }: StartContext): Promise<void> {
+async function trust(node: ProductNode, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
   const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
   const credentials = startTrust(node.features, node, node.config.trust!, machine, directory)
   certificateChecks.set(node.runtime, () => certificateProblemOf(credentials))
 }
 
-async function renewal(node: Node, { machine, directory }: StartContext): Promise<void> {
+async function renewal(node: ProductNode, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
   await (await import('./start-renewal.ts')).startRenewal(node, authorityOf(node), machine, directory)
 }
@@ -56,7 +49,7 @@ const FOLLOW_CREDENTIALS = processorTask<CredentialState>('trust.credentials')
 /** On a further processor: the last credentials that the first has sent. */
 let followed: CredentialState | null = null
 
-function gauges(node: Node): MetricFamily[] {
+function gauges(node: ProductNode): MetricFamily[] {
   const untilMs = (node.config.trust && credentialsOf(node.runtime)?.ownUntilMs) ?? null
   if (untilMs === null) return []
   return [
@@ -81,7 +74,7 @@ export const trustInNode: Partial<NodeFeature> = {
       credentialsOf(runtime)?.follow(state)
     })
   },
-  beforeServices: (node, start) => node.config.trust && trust(node, start),
+  beforeServices: (node: ProductNode, start) => node.config.trust && trust(node, start),
   status(node) {
     const certificateProblem = ownCertificateProblem(node.runtime)
     const overdueRevocation = authorityOf(node)?.overdueRevocation()
@@ -92,7 +85,7 @@ export const trustInNode: Partial<NodeFeature> = {
   },
   gauges,
   protects: config => config.trust !== undefined,
-  warnings: ({ trust }) =>
+  warnings: ({ trust }: ProductConfig) =>
     trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
       ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']
       : [],
@@ -108,13 +101,13 @@ export const trustInNode: Partial<NodeFeature> = {
       void processors!.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
     credentials.onChange()
   },
-  async followCredentials(node) {
+  async followCredentials(node: ProgramNode & { config: ProductConfig }) {
     if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
   },
-  afterServices: (node, start) =>
+  afterServices: (node: ProductNode, start) =>
     node.config.trust?.authority !== undefined || authorityOf(node) !== null
       ? renewal(node, start)
       : undefined,
-  programFacts: ({ trust }) => trust && { trust: { plain: trust.plain ?? [] } },
+  programFacts: ({ trust }: ProductConfig) => trust && { trust: { plain: trust.plain ?? [] } },
   makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
 }

@@ -60,3 +60,11 @@ export const trustSchema = v.pipe(
 )
 
 export type TrustConfig = v.InferOutput<typeof trustSchema>
+
+export interface LabNodeTrust {
+  readonly allow: TrustConfig['allow']
+  readonly plain?: string[]
+  readonly lifetimeMs: number
+  /** Address at which the node renews; absent unless a node serves the lab's authority. */
+  readonly authority?: string
+}

@@ -1,6 +1,7 @@
 /** Certificates, TLS, signed code and the authority. */
 
-import { declareFeature } from '../shared/declare-feature.ts'
+import type { ProductFeature } from '../shared/product-feature.ts'
+import type { ProductStatus } from '../shared/product-types.ts'
 import { gateHooks } from './gate-hooks.ts'
 import { trustInNode } from './in-node.ts'
 import { trustInLab } from './lab/in-lab.ts'
@@ -8,22 +9,7 @@ import { trustSchema } from './options.ts'
 import { authority } from './service/authority/declaration.ts'
 import { checkRules } from './trust-rules.ts'
 
-declare module '../../node/config/schema.ts' {
-  interface PluginKeys {
-    trust: typeof trustSchema
-  }
-}
-
-declare module '../../node/config/services.ts' {
-  interface Services {
-    authority: typeof authority
-  }
-}
-
-export type * from './in-node.ts'
-export type * from './lab/in-lab.ts'
-
-export const trustFeature = declareFeature({
+export const trustFeature: ProductFeature = {
   name: 'trust',
   ...trustInNode,
   keys: { trust: trustSchema },
@@ -72,8 +58,8 @@ export const trustFeature = declareFeature({
   ...trustInLab,
   topics: { Security: ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
-  statusText: async status => ({
+  statusText: async (status: ProductStatus) => ({
     warnings: [status.certificateProblem, status.overdueRevocation].filter(one => one !== undefined),
   }),
   doctor: async invocation => (await import('./cli/open-ports.ts')).openPorts(invocation),
-})
+}

@@ -5,7 +5,6 @@ import { resolve } from 'node:path'
 import { applyRevocationFile, readPemOrDer } from '../../distributed/trust/certificates/files.ts'
 import type { HeldCredentials } from '../../distributed/trust/certificates/held-credentials.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import type { NodeConfig } from '../../node/config/config.ts'
 import { hostOfUrl } from '../../node/services/http1/client.ts'
 import { isLoopback, parseAddress } from '../../stack/base/address/address.ts'
 import { isLocalhost } from '../../stack/base/address/hosts.ts'
@@ -16,6 +15,7 @@ import { HostMachine } from '../../stack/machine/host.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
+import type { ProductConfig } from '../shared/product-types.ts'
 import { undatedTrust } from './service/authority/client/client-trust.ts'
 import { authorityUrl, RemoteAuthority } from './service/authority/client/remote-authority.ts'
 import {
@@ -27,7 +27,7 @@ import {
 import type { AuthorityService } from './service/authority/service.ts'
 
 interface RenewingNode extends SocketHost {
-  readonly config: NodeConfig
+  readonly config: ProductConfig
 }
 
 /** Kept between the lives that a keeper runs in one process: to register costs two TLS connections and a new key. */

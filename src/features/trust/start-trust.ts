@@ -11,7 +11,6 @@ import {
 } from '../../distributed/trust/certificates/held-credentials.ts'
 import { readOwnCredentials, watchCredentials } from '../../distributed/trust/certificates/watched-files.ts'
 import { enableTrust, type TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import type { ServicesConfig } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -21,6 +20,7 @@ import type { Machine } from '../../stack/machine/machine.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import { knownCall } from '../audit/calls.ts'
+import type { ProductConfig, ProductServices } from '../shared/product-types.ts'
 import type { TrustConfig } from './options.ts'
 import { logCertificateProblems } from './own-certificate.ts'
 import { withDefaultRules } from './trust-rules.ts'
@@ -36,7 +36,7 @@ export function startTrust(
   {
     runtime,
     config: { services },
-  }: { readonly runtime: Runtime; readonly config: { readonly services: ServicesConfig } },
+  }: { readonly runtime: Runtime; readonly config: { readonly services: ProductServices } },
   config: TrustConfig,
   machine: Machine,
   directory = '.',
@@ -64,7 +64,10 @@ export function startTrust(
 }
 
 /** Starts `trust` on a further processor, with the credentials of the first, or changes its rules. */
-export function followTrust({ features, runtime, config }: ProgramNode, state: CredentialState): void {
+export function followTrust(
+  { features, runtime, config }: ProgramNode & { config: ProductConfig },
+  state: CredentialState,
+): void {
   const allow = withDefaultRules(features, config.services, config.trust?.allow)
   const trust = trustOf(runtime) as TlsTrust | null
   if (trust !== null) return trust.setRules(allow)

@@ -1,9 +1,10 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
 
-import { configured, declaredServices, type ServicesConfig } from '../../node/config/services.ts'
+import { configured, declaredServices } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import type { NodeFeature } from '../../node/plugin.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import type { ProductConfig, ProductServices } from '../shared/product-types.ts'
 import type { TrustConfig } from './options.ts'
 
 type Rules = TrustConfig['allow']
@@ -12,13 +13,13 @@ type Rules = TrustConfig['allow']
 export const DEFAULT_CALLERS: readonly string[] = ['node:*', 'person:*', 'balancer:*']
 
 /** The services that admit only nodes, each with the reason. */
-const nodesOnly = (features: Features, services: ServicesConfig): [name: string, reason: string][] =>
+const nodesOnly = (features: Features, services: ProductServices): [name: string, reason: string][] =>
   configured(features, services).flatMap(({ name, info, options }) => {
     const reason = info.underTrust?.onlyNodes?.(options) ?? null
     return reason === null ? [] : [[name, reason]]
   })
 
-export function withDefaultRules(features: Features, services: ServicesConfig, allow: Rules = {}): Rules {
+export function withDefaultRules(features: Features, services: ProductServices, allow: Rules = {}): Rules {
   const defaults = declaredServices(features).map(([name, { underTrust }]) => {
     const inherited = underTrust?.inherits === undefined ? undefined : allow[underTrust.inherits]
     return { ...underTrust?.rules, ...(inherited === undefined ? {} : { [name]: inherited }) }
@@ -39,7 +40,7 @@ export function withDefaultRules(features: Features, services: ServicesConfig, a
 /** The rules that would give a node's rights to other callers. */
 const tooWideRules = (
   features: Features,
-  services: ServicesConfig,
+  services: ProductServices,
   allow: Rules,
 ): [name: string, message: string][] =>
   nodesOnly(features, services).flatMap(([name, reason]) => {
@@ -69,7 +70,11 @@ export const unknownRules = (allow: Rules, known: readonly string[]): [name: str
     .filter(name => !known.includes(name) && !name.includes('.'))
     .map(name => [name, `no service is called ${JSON.stringify(name)}; ${didYouMean(name, known)}`])
 
-export const checkRules: NonNullable<NodeFeature['check']> = ({ trust, services }, report, features) => {
+export const checkRules: NonNullable<NodeFeature['check']> = (
+  { trust, services }: ProductConfig,
+  report,
+  features,
+) => {
   if (trust === undefined) return
   const wrong = [
     ...unknownRules(trust.allow, ruleNames(features, services)),

@@ -63,7 +63,7 @@ export const announcedAddresses = (features: Features, node: LabNode): string[] 
 /** Returns the supervisor of a node, if it has one. @param file - keys of a node file, checked or not */
 export function supervisorOf(
   features: Features,
-  file: { readonly [Key in keyof NodeConfig]?: unknown },
+  file: Readonly<Record<string, unknown>>,
 ): LoadSupervisor | undefined {
   const supervisions = labHooks(features).flatMap(plugin => plugin.supervision ?? [])
   return supervisions.find(({ key }) => file[key] !== undefined)?.load

@@ -14,7 +14,7 @@ it('nodes whose arenas come from one batch exchange packets, and free all their 
     kill: name => inner.kill(name),
   }
   const pair = parseLab('f', 'version: 1\nname: x\nmode: inproc\nnodes: {a: , b: }\nlinks: [a -- b]')
-  await using lab = await InprocLab.start(pair, { place })
+  await using lab = await InprocLab.open(FEATURES, pair, { place })
   for (let round = 0; round < 2; round++)
     for (const event of ['stop a', 'start a', 'stop b', 'start b']) await lab.happen(event)
   const [a, b] = [lab.node('a'), lab.node('b')]

@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { InprocLab, parseLab } from '../../entry/lab.ts'
+import type { InprocLab as CoreLab } from './inproc-lab.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 
 const PAIR = parseLab('f', 'version: 1\nname: x\nmode: inproc\nnodes: {a: , b: }\nlinks: [a -- b]')
 
-const ping = async (lab: InprocLab, sequence: number, timeoutMs: number): Promise<string> =>
+const ping = async (lab: Pick<CoreLab, 'node'>, sequence: number, timeoutMs: number): Promise<string> =>
   (await lab.node('a').network.ping({ address: '10.77.2.2', sequence, bytes: 8, timeoutMs })).kind
 
 it('a paused node answers nothing, and catches up when it continues', async () => {
@@ -38,7 +39,7 @@ it('a place with only start, stop and kill runs a lab, which refuses to pause a 
     stop: name => inner.stop(name),
     kill: name => inner.kill(name),
   }
-  await using lab = await InprocLab.start(PAIR, { place })
+  await using lab = await InprocLab.open(FEATURES, PAIR, { place })
   await expect(lab.happen('pause b')).rejects.toMatchObject({ code: 'ERR_NOT_SUPPORTED' })
   await lab.happen('kill b')
   await lab.happen('start b')

@@ -148,7 +148,7 @@ function loggingWorld(features: Features, seed: number, report: (text: string) =
 export interface SimulatedLabContext {
   /** The world to run in. Default: a new one with the lab's seed. */
   readonly world?: World
-  /** The subclass of which the lab is made, if a program gets it. */
+  /** The subclass of which the lab is made, if a program gets it. @internal */
   readonly labClass?: Pick<typeof InprocLab, 'open'>
   readonly say: (text: string) => void
   readonly sockets?: LabSite['sockets']

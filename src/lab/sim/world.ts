@@ -124,7 +124,11 @@ export class World<Made extends Node = Node> {
    * @param onLife - called for each life of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
    */
-  start(config: NodeConfig, onLife?: LifeListener<Made>, onCreated?: (node: Made) => void): Promise<Made> {
+  start(
+    config: Made['config'],
+    onLife?: LifeListener<Made>,
+    onCreated?: (node: Made) => void,
+  ): Promise<Made> {
     return this.startNode(config, onLife as LifeListener, onCreated as CreationListener) as Promise<Made>
   }
 

@@ -7,7 +7,7 @@ import { autopushEntrySchema } from '../../node/config/module-entry.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { driverEntrySchema, lowerSchema } from '../../node/config/own-link.ts'
 import { protocolsSchema, replaceSchema } from '../../node/config/replace.ts'
-import type { KeySet, PluginKeys } from '../../node/config/schema.ts'
+import type { KeySet } from '../../node/config/schema.ts'
 import { dnsSchema, macSchema, processorsSchema, tcpSchema, withKeys } from '../../node/config/schema.ts'
 import { byName } from '../../node/services/options.ts'
 import { isPort, splitPortMapping } from '../../stack/base/address/port-mapping.ts'
@@ -513,7 +513,7 @@ type InputOf<Entries extends v.ObjectEntries> = v.InferInput<v.StrictObjectSchem
 type AddedKeys<Keys extends PropertyKey> = { [Key in Keys]?: unknown }
 
 type WrittenNode = InputOf<typeof nodeEntries> &
-  AddedKeys<'labels' | Exclude<keyof PluginKeys, keyof typeof nodeEntries>>
+  AddedKeys<'labels' | 'audit' | 'centre' | 'cluster' | 'power' | 'transport' | 'trust'>
 type WrittenLink = v.InferInput<typeof linkDefaults>
 type TopEntries = typeof labEntries & typeof linksAndEvents
 

@@ -12,7 +12,7 @@ import { checkOwnLinks, upperOf } from './own-link.ts'
 import { checkProcessors } from './processors.ts'
 import { checkReplaced } from './replace.ts'
 import { type ConfigHooks, type NodeConfig, nodeSchema, type TapLinkConfig } from './schema.ts'
-import { configured, keysOfService, type ServiceName, serviceEndpoints } from './services.ts'
+import { configured, keysOfService, optionsOf, serviceEndpoints } from './services.ts'
 
 export interface Contradiction {
   readonly path: ConfigPath
@@ -108,7 +108,7 @@ function switchLinks(features: Features, config: NodeConfig): Contradiction[] {
 function declaredProblems(features: Features, config: NodeConfig): Contradiction[] {
   return configured(features, config.services).flatMap(({ name, info, options }) => {
     const [, lacking] =
-      Object.entries(info.needs ?? {}).find(([other]) => config.services[other as ServiceName] === null) ?? []
+      Object.entries(info.needs ?? {}).find(([other]) => optionsOf(config.services, other) === null) ?? []
     const problem =
       lacking === undefined
         ? (info.check?.(options, config, isProtected(features, config)) ?? null)

@@ -3,8 +3,8 @@
 import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
+import type { NodeConfig } from '../../entry/node.ts'
 import { checkNodeConfig, Node } from '../../entry/node.ts'
-import type { NodeConfig } from './config.ts'
 import { LINKS_MAX, nodeSchema } from './schema.ts'
 
 const link = (more: object = {}): object => ({
@@ -54,7 +54,7 @@ describe('node/config-network', () => {
   ])('refuses what the start would refuse: %s', async (message, part) => {
     expect(() => checkNodeConfig(whole(part))).toThrow(message)
     const shaped = v.safeParse(nodeSchema(FEATURES), whole(part))
-    if (shaped.success) await expect(run(shaped.output)).rejects.toThrow()
+    if (shaped.success) await expect(run(shaped.output as NodeConfig)).rejects.toThrow()
   })
 
   it.each([

@@ -18,12 +18,8 @@ const FIRST = { echo, discard, chargen, files, iperf }
 /** Services that start after them, so that a user's code finds all others running. */
 const LAST = { metrics, own, app }
 
-type CoreServices = typeof FIRST & typeof LAST
-
-/** The declarations of all services, by their keys in node files. */
-export interface Services extends CoreServices {}
-
-export type ServiceName = keyof Services
+/** The key of a service in node files. */
+export type ServiceName = string
 
 /** All declared services. They start in this order, and end in the reverse. */
 export const declaredServices = perFeatures(features => {
@@ -32,12 +28,15 @@ export const declaredServices = perFeatures(features => {
   return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })
 
-type ServiceEntries = { [Name in ServiceName]: v.OptionalSchema<Services[Name]['options'], false> }
+/** The schemas of the services' entries in a node file, from their declarations. */
+export type ServiceEntries<Services extends Record<string, ServiceInfo>> = {
+  [Name in keyof Services]: v.OptionalSchema<Services[Name]['options'], false>
+}
 
 export const servicesSchema = perFeatures(features => {
   const declared = declaredServices(features)
   const entries = declared.map(([name, { options }]) => [name, options])
-  const serviceMap = v.strictObject(Object.fromEntries(entries) as ServiceEntries)
+  const serviceMap = v.strictObject(Object.fromEntries(entries) as ServiceEntries<typeof FIRST & typeof LAST>)
   const byName = declared.filter(([, { required }]) => required === undefined).map(([name]) => name)
   const serviceName = v.picklist(byName, ({ input }) => {
     const name = String(input)
@@ -58,10 +57,14 @@ export const servicesSchema = perFeatures(features => {
 /** The validated `services` section: each service's port or options, or null if it is off. @sealed */
 export type ServicesConfig = v.InferOutput<ReturnType<typeof servicesSchema>>
 
+/** The options of any service, also one of a feature; null if it is off. */
+export const optionsOf = (services: Readonly<Record<string, unknown>>, name: ServiceName): unknown =>
+  services[name]
+
 /** The services that a configuration enables, in start order. */
 export const configured = (features: Features, services: ServicesConfig) =>
   declaredServices(features).flatMap(([name, info]) => {
-    const options: unknown = services[name] ?? null
+    const options: unknown = optionsOf(services, name) ?? null
     return options === null ? [] : [{ name, info, options }]
   })
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { NodeConfig } from '../../entry/node.ts'
 import { checkNodeConfig, Node } from '../../entry/node.ts'
-import type { NodeConfig } from '../config/config.ts'
 import { takeOver } from './take-over.ts'
 
 const config = (links: string[], routes: object[] = [], hosts = {}): NodeConfig =>

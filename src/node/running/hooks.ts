@@ -7,7 +7,7 @@ import type { ServicesConfig } from '../config/services.ts'
 import type { HookWork } from '../features.ts'
 import type { Network } from '../network/network.ts'
 import type { PlumbedNode } from '../plumbing/joints.ts'
-import type { ObservedNode, ServiceContext, ServiceInfo } from '../services/declaration.ts'
+import type { ObservedNode, ServiceInfo } from '../services/declaration.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import type { WatchedNode } from '../watch/node-watch.ts'
 
@@ -35,8 +35,8 @@ export interface RunningHooks {
 export interface ServiceHooks {
   /** Runs before the services start, and before each change of them. Virtual time does not notice an import in `load`. */
   prepare?(services: ServicesConfig, load: <Code>(load: () => Promise<Code>) => Promise<Code>): HookWork
-  /** Returns its members of each service's context. Add their types to the interface `ServiceContext`. */
-  context?(owner: object): Partial<ServiceContext>
+  /** Returns its members of each service's context. */
+  context?(owner: object): object
   /** Runs after a change of the services. @param owners - those of the contexts whose services still run */
   changed?(owners: ReadonlySet<object>): HookWork
   /** Returns its counters, by the name of their group. */

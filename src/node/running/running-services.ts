@@ -241,7 +241,7 @@ export class RunningServices {
     const { node } = this
     const { name, disk, processors = null } = node
     const isNamed = gateOf(node.runtime) !== null || processors !== null
-    const context: Partial<ServiceContext> = {
+    const context: ServiceContext = {
       ...(isNamed ? socketsOf(node, service) : { host: node, network: node.network }),
       processor: { index: processors?.index ?? 0, count: processors?.count ?? 1 },
       features: node.features,

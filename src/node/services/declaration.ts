@@ -79,7 +79,7 @@ export interface ObservedNode {
   modules(): readonly string[]
 }
 
-/** The context that a node passes to a service at its start. Plug-ins add members. @sealed */
+/** The context that a node passes to a service at its start. A feature may add members. @sealed */
 export interface ServiceContext {
   /**
    * Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. On a node with `trust` they use TLS,
@@ -109,7 +109,7 @@ export interface ServiceContext {
   addresses(): readonly string[]
   /** Those of them that the node gives to clients. @internal */
   announcedAddresses(): readonly string[]
-  /** Finds a service that started before this one; null if the node does not have it. */
+  /** Finds a service that started before this one; null if the node does not have it. @internal */
   find<Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
   ): { readonly options: Options; readonly running: Running } | null
@@ -224,6 +224,10 @@ export interface ServiceInfo<
   readonly belongsToNetwork?: boolean
   /** How a lab file interprets options, by option path. In a path, `*` matches any key, and lists are traversed. The empty path is the service's entry itself. */
   readonly inLab?: Readonly<Record<string, LabMeaning>>
+  /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
+  readonly usesClusterStore?: boolean
+  /** Whether a centre may depend on the service. A managed node then starts its services without waiting for one. */
+  readonly precedesCentre?: boolean
   /** Whether the service forwards packets. If so, a lab enables forwarding on its node. */
   readonly forwards?: boolean
   /** The default port of a service whose connections carry RPC, and so use the node's `transport`. */

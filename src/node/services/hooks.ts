@@ -5,7 +5,7 @@ import { hooksOf } from '../features.ts'
 import type { NodeOutline, ServiceInfo } from './declaration.ts'
 
 export interface DeclarationHooks {
-  /** Its services by their keys under `services`, in start order. Add their types to the interface `Services`. */
+  /** Its services by their keys under `services`, in start order. */
   readonly services?: Readonly<Record<string, ServiceInfo>>
   /** Side effects and secrets of its keys, and of its services' options. */
   readonly effects?: OptionEffects

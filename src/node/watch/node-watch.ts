@@ -42,7 +42,7 @@ export interface OtherProbes {
 export interface WatchedNode extends ProbedStack {
   readonly name: string
   readonly events: { listen(listener: (event: { name: string; text: string }) => void): () => void }
-  readonly config?: { readonly services: { readonly view?: { readonly port: number } | null } }
+  readonly config?: { readonly services: object & { readonly view?: { readonly port: number } | null } }
   readonly processors?: { readonly count: number } | null
   readonly whole?: { watch(options: TapOptions): OtherProbes } | null
 }

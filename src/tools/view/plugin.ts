@@ -3,20 +3,6 @@
 import type { PacketTextHooks } from '../../lab/keeper/packet-text.ts'
 import type { NodeFeature } from '../../node/plugin.ts'
 import { view } from './service/declaration.ts'
-import type { SelfView, SelfViewOptions } from './service/shown.ts'
-
-declare module '../../node/config/services.ts' {
-  interface Services {
-    view: typeof view
-  }
-}
-
-declare module '../../node/services/declaration.ts' {
-  interface ServiceContext {
-    /** Loads the function with which the node watches itself, for its page. */
-    loadSelfView(): Promise<(options: SelfViewOptions) => SelfView>
-  }
-}
 
 export const pageFeature: NodeFeature & PacketTextHooks = {
   name: 'page',

@@ -18,6 +18,7 @@ import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
+import { withoutImports } from './without-imports.ts'
 
 const COPIED = [
   'src',
@@ -32,7 +33,6 @@ const TSC = 'node_modules/typescript/bin/tsc'
 
 const MODULE = `import { writeFileSync } from 'node:fs'
 import { putnext } from 'putnext/streams'
-import { withoutImports } from './without-imports.ts'
 const noting = side => (q, mp) => {
   writeFileSync(new URL(side, import.meta.url), '')
   putnext(q, mp)

@@ -1,8 +1,8 @@
 /** Edits an entry point as a maintainer would who has deleted the files that it imports. */
 import { type SyntaxNode, statementsOf } from '../../../scripts/project/build/exported-names.mjs'
 
-/** The keys under which a node has a list of statements, members, bases or elements. */
-const LISTS = ['body', 'extends', 'elements']
+/** The keys under which a node has a list of statements, members, bases, elements or types. */
+const LISTS = ['body', 'extends', 'elements', 'types']
 
 /** Returns the innermost items of lists that mention one of the names. */
 function itemsNaming(names: ReadonlySet<string>, node: unknown, item: SyntaxNode): SyntaxNode[] {
@@ -27,7 +27,7 @@ export function withoutImports(text: string, deleted: RegExp): string {
   const users = statements.filter(one => !gone.includes(one)).flatMap(one => itemsNaming(names, one, one))
   // Spaces keep the positions of the other items.
   return [...gone, ...users].reduce((rest, { start, end }) => {
-    const after = end + (rest[end] === ',' ? 1 : 0)
+    const after = end + (/^(,|\s+[&|])/.exec(rest.slice(end))?.[0].length ?? 0)
     return rest.slice(0, start) + ' '.repeat(after - start) + rest.slice(after)
   }, text)
 }

@@ -266,10 +266,20 @@ class Comparison {
         owner: `${isPassedOn ? 'output' : given} ${old}`,
       }
       if (!isPassedOn) this.#members(before, after, given, name)
-      else if (given === 'output' || '(class)' in after || '(sealed)' in after || old === now)
-        this.#members(before, after, 'output', name)
+      else if (given === 'output') this.#members(before, after, 'output', name)
+      else if ('(class)' in after || '(sealed)' in after || old === now)
+        this.#members(before, this.#extending(name, after), 'output', name)
       else this.#stillFits(this.#today.types[name] ?? before, after, place)
     })
+  }
+
+  /**
+   * A parameter may now be of a base type. A program still passes today's type of the old name, if that extends it.
+   * @param {string} name @param {Members} base
+   */
+  #extending(name, base) {
+    const instance = this.#today.types[name] ?? base
+    return namesOf(instance).isSupersetOf(namesOf(base).difference(new Set(['']))) ? instance : base
   }
 
   /**

@@ -1,5 +1,5 @@
 // Describes the declarations of a build as plain data: each export, and every type that can be reached from one. The
-// compiler resolves aliases, inheritance, generics and augmentations, so only the shapes that a program sees are left.
+// compiler resolves aliases, inheritance, generics and merged declarations, so only the shapes that a program sees are left.
 // The build has removed what is marked `@internal`, so the description stops there.
 //
 // TypeScript 7 calls its API unstable. Only this file uses it, and the records do not depend on it.

@@ -4,17 +4,11 @@ import { resolve } from 'node:path'
 import * as v from 'valibot'
 import type { LabHooks } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
+import type { ProductConfig, ProductLabNode } from '../../shared/product-types.ts'
 import { type AuditConfig, auditSchema } from '../options.ts'
 
 interface LabWithAudit extends LabInput {
   readonly audit?: AuditConfig | undefined
-}
-
-declare module '../../../lab/topology/topology.ts' {
-  interface LabNode {
-    /** As in a node file; absent for none. */
-    readonly audit?: AuditConfig
-  }
 }
 
 const labAuditSchema = v.pipe(
@@ -26,7 +20,7 @@ export const auditInLab: LabHooks<LabWithAudit> = {
   labKeys: { keys: { audit: labAuditSchema }, keysBefore: 'addressing' },
   placeInLab(nodes, { input: { audit }, mode, directory: base, complain, folderOf }) {
     if (audit === undefined) return nodes
-    const signing = nodes.filter(({ kind, trust }) => kind === 'stack' && trust !== undefined)
+    const signing = nodes.filter(({ kind, trust }: ProductLabNode) => kind === 'stack' && trust !== undefined)
     if (signing.length === 0)
       complain(
         ['audit'],
@@ -38,6 +32,6 @@ export const auditInLab: LabHooks<LabWithAudit> = {
       return signing.includes(node) ? { ...node, audit: { ...audit, directory } } : node
     })
   },
-  inNodeFile: ({ audit }) => audit && { audit },
-  inLabTrial: ({ audit: _, ...config }) => config,
+  inNodeFile: ({ audit }: ProductLabNode) => audit && { audit },
+  inLabTrial: ({ audit: _, ...config }: ProductConfig) => config,
 }

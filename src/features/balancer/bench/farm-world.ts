@@ -5,6 +5,7 @@ import { checkNodeConfig } from '../../../node/config/config.ts'
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import type { Features } from '../../../node/features.ts'
 import type { Node } from '../../../node/node.ts'
+import type { ProductConfigInput } from '../../shared/product-types.ts'
 
 /** Nodes per switch. */
 const PER_SWITCH = 60
@@ -14,7 +15,7 @@ export const VIRTUAL = '10.0.0.200'
 
 export const serverAddress = (number: number): string => `10.0.0.${number}`
 
-export type FarmNode = Partial<NodeConfigInput> & { readonly link?: object }
+export type FarmNode = Partial<ProductConfigInput> & { readonly link?: object }
 
 export class FarmWorld<Made extends Node = Node> {
   readonly world: World<Made>

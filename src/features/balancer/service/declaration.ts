@@ -3,9 +3,10 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { locateStore, optionalStore } from '../../../distributed/serving/cluster-options.ts'
+import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
 import { IDLE_MS } from '../../../node/base/packet-balancer.ts'
 import type { BalancedProtocol } from '../../../node/control/farm-messages.ts'
-import { declareService, type NodeOutline } from '../../../node/services/declaration.ts'
+import type { NodeOutline } from '../../../node/services/declaration.ts'
 import { wholeNumber } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../../stack/socket/host.ts'
@@ -296,7 +297,7 @@ function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }:
   return 'it passes on packets for others: add {forwarding: true}'
 }
 
-export const balancer = declareService({
+export const balancer = declareClusterService({
   grants: 'answers',
   sharesProcess: true,
   // A stack gets its balancer once, and the service keeps the names that it found.

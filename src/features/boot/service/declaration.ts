@@ -1,8 +1,9 @@
 /** Declares the service `boot`: DHCP, TFTP and HTTP for machines that start from the network. */
 import { isIPv4 } from 'node:net'
 import * as v from 'valibot'
+import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
 import { certificateGroup, labelsSchema } from '../../../distributed/serving/label-options.ts'
-import { declareService, type RunningService, type ServicePort } from '../../../node/services/declaration.ts'
+import type { RunningService, ServicePort } from '../../../node/services/declaration.ts'
 import { byName, directoryOption, nodeName, portOption, timeOption } from '../../../node/services/options.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
 import { DHCP_SERVER_PORT } from '../../../stack/base/dhcp.ts'
@@ -178,7 +179,7 @@ function ports({ dhcp, port }: BootConfig): ServicePort[] {
   ]
 }
 
-export const boot = declareService({
+export const boot = declareClusterService({
   grants: 'data',
   openBecause: 'Firmware has no credentials, and gets only what the user published for it',
   precedesCentre: true,

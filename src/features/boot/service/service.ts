@@ -3,9 +3,9 @@
  * connections per client address, and resets one that needs more than 30 s for 128 KiB.
  */
 
+import type { ClusterServiceContext } from '../../../distributed/serving/cluster-service.ts'
 import type { StateFile } from '../../../distributed/serving/state-file.ts'
 import { readKeyWord } from '../../../distributed/trust/signatures/key-word.ts'
-import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { WebServer } from '../../../node/services/http1/server.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
@@ -48,7 +48,7 @@ export interface BootListing {
 
 export class BootService {
   private readonly config: BootConfig
-  private readonly context: ServiceContext
+  private readonly context: ClusterServiceContext
   private readonly machines: BootMachines
   private readonly links: ServedLinks
   private dhcp: DhcpServer | null = null
@@ -60,7 +60,7 @@ export class BootService {
   ][] = []
   private readonly warnedMs = new Map<string, number>()
 
-  private constructor(config: BootConfig, context: ServiceContext) {
+  private constructor(config: BootConfig, context: ClusterServiceContext) {
     this.config = config
     this.context = context
     this.machines = new BootMachines(config)
@@ -68,7 +68,7 @@ export class BootService {
   }
 
   /** @throws StackError `ERR_BAD_CONFIG`, or the error of a file or a port */
-  static async start(config: BootConfig, context: ServiceContext): Promise<BootService> {
+  static async start(config: BootConfig, context: ClusterServiceContext): Promise<BootService> {
     const service = new BootService(config, context)
     try {
       await service.listen()
@@ -193,7 +193,7 @@ export class BootService {
 }
 
 /** The given centres and keys, or else the node's own. @throws StackError if a key cannot be read */
-function sharedPart(config: BootConfig, context: ServiceContext): PagesSetup['shared'] {
+function sharedPart(config: BootConfig, context: ClusterServiceContext): PagesSetup['shared'] {
   const here = context.find(centre)?.options
   const keys = [config.trusted, here?.trusted, context.packageKeys].find(list => list?.length) ?? []
   const trusted = keys.map(key => readKeyWord(key, context.path('.')))

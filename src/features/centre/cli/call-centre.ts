@@ -10,6 +10,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { storeAddresses, throughKernel } from '../../shared/cli/remote/store-address.ts'
+import type { ProductServices } from '../../shared/product-types.ts'
 import { CentreOnStandby, sendCommand } from '../service/client/command.ts'
 import type { ActiveCentre } from '../service/protocol/centre-types.ts'
 import { CENTRE_PORT } from '../service/protocol/settings.ts'
@@ -158,7 +159,7 @@ const labOf = (node: string): string => node.slice(0, node.indexOf('/') + 1)
 async function byNode(invocation: Invocation, node: string): Promise<Route | null> {
   const { env } = invocation.host
   const socket = resolveNode(node, env)
-  const { centre } = await new ControlClient(socket, STATUS_MS, env)
+  const { centre }: Partial<ProductServices> = await new ControlClient(socket, STATUS_MS, env)
     .interruptedBy(invocation.signal)
     .services()
   if (!centre) return null

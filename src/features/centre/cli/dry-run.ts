@@ -1,12 +1,12 @@
 /** The checks of a managed node in `--dry-run`. */
 
-import type { NodeConfig } from '../../../node/config/config.ts'
 import type { DryRun } from '../../../tools/cli/plugin.ts'
+import type { ProductConfig } from '../../shared/product-types.ts'
 import { openImages } from '../managed/keeper.ts'
 import { packagesIn } from '../service/config/node-file.ts'
 
 /** A managed node starts without its centre, and so without the services that need packages. */
-export function dryRun(config: NodeConfig): DryRun {
+export function dryRun(config: ProductConfig): DryRun {
   const { centre, ...alone } = config
   if (centre === undefined) return { config }
   const services = Object.entries(config.services).map(([name, options]) => [

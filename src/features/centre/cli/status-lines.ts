@@ -1,8 +1,7 @@
-/** A managed node's lines in `putnext node status`. */
-import type { NodeStatus } from '../../../node/status/node-status.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
+import type { ProductStatus } from '../../shared/product-types.ts'
 
-export function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {
+export function centreLines(centre: NonNullable<ProductStatus['centre']>): string[] {
   const { address, unreachable, applied, isOnTrial, packages, pending, refused, serving, problems } = centre
   const { crashes } = centre
   const image =

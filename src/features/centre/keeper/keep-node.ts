@@ -28,6 +28,7 @@ import { resetSocket } from '../../../stack/base/reset-socket.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { withholdDescriptors } from '../../../stack/host/process/inherited-descriptors.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
+import type { ProductConfig } from '../../shared/product-types.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
 import { imagesFolder, incarnationOf, NodeSupervisor, type RunControl } from '../managed/keeper.ts'
 import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './supervisor-messages.ts'
@@ -140,7 +141,7 @@ class NodeProcessSupervisor {
 
   private liveInChild(program: string, control: RunControl): Promise<IncarnationOutcome> {
     const { env, outputFlags } = this.own
-    const { hangMs } = this.plan.config.centre!
+    const { hangMs } = (this.plan.config as ProductConfig).centre!
     withholdDescriptors()
     const child = spawn(
       process.execPath,

@@ -4,8 +4,8 @@
  */
 
 import type { AddressInfo } from 'node:net'
-import type { Node } from '../../../node/node.ts'
 import type { IncarnationOutcome } from '../../../node/process/incarnation.ts'
+import type { ProductNode } from '../../shared/product-types.ts'
 import type { Crash } from '../managed/image.ts'
 
 /** Interval between heartbeats, in ms. */
@@ -37,7 +37,7 @@ export type ChildMessage =
  * Returns true if the node may report `ready`. Returns false if it ends before its services have started or failed, as when it
  * restarts for a package.
  */
-export function hasCaughtUp(node: Node): boolean {
+export function hasCaughtUp(node: ProductNode): boolean {
   const { serving, problems } = node.status().centre!
   return serving || problems.length > 0
 }

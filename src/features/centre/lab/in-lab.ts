@@ -9,10 +9,9 @@ import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { Complain } from '../../../lab/topology/complaints.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
-import type { LabNode } from '../../../lab/topology/topology.ts'
-import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
+import type { ProductLabNode } from '../../shared/product-types.ts'
 import { runHere, type StateMachineEntries } from '../../state-machine/service/options.ts'
 import { centreAddresses, centreList, centreSchema, followerEntries } from '../options.ts'
 
@@ -43,13 +42,6 @@ interface LabWithCentre extends LabInput<KeysOnNodes> {
   readonly centre?: v.InferOutput<typeof labCentreSchema> | undefined
 }
 
-declare module '../../../lab/topology/topology.ts' {
-  interface LabNode {
-    /** As in a node file; absent for a node that is not managed. */
-    readonly centre?: NonNullable<NodeConfigInput['centre']>
-  }
-}
-
 const follows = v.pipe(
   v.boolean(),
   v.description("false: the stack does not follow the lab's centre. true: a centre follows it, too"),
@@ -69,11 +61,12 @@ export const centreInLab: LabHooks<LabWithCentre> = {
       ? [{ path: ['centre', 'hangMs'], message: `has no effect in mode ${mode}; it needs --mode netns` }]
       : [],
   placeInLab: withCentreKeys,
-  inNodeFile: ({ centre }) => (centre === undefined ? undefined : { centre }),
-  untilServing: ({ centre }, control) => (centre === undefined ? undefined : control.announced()),
+  inNodeFile: ({ centre }: ProductLabNode) => (centre === undefined ? undefined : { centre }),
+  untilServing: ({ centre }: ProductLabNode, control) =>
+    centre === undefined ? undefined : control.announced(),
   supervision: {
     key: 'centre',
-    keysOf(node, { folder }) {
+    keysOf(node: ProductLabNode, { folder }) {
       if (node.centre === undefined) return undefined
       const centre = v.parse(centreSchema, node.centre)
       return { centre: { ...centre, directory: centre.directory ?? folder(`${node.name}.images`) } }
@@ -84,9 +77,9 @@ export const centreInLab: LabHooks<LabWithCentre> = {
 
 /** Gives each managed node the key `centre` of its node file. */
 function withCentreKeys(
-  nodes: readonly LabNode[],
+  nodes: readonly ProductLabNode[],
   { input, directory: base, complain, folderOf }: LabReading<LabWithCentre>,
-): readonly LabNode[] {
+): readonly ProductLabNode[] {
   const given = input.centre ?? []
   const written: Partial<CentreSettings> =
     typeof given === 'string' || Array.isArray(given) ? { nodes: given } : given
@@ -94,7 +87,7 @@ function withCentreKeys(
   const centres = [named].flat()
   const address = centres.map(name => addressOf(name, nodes, complain))
   const keys = trusted && { trusted: trusted.map(key => keyOf(key, base, complain)) }
-  const withKeys = (node: LabNode): LabNode => {
+  const withKeys = (node: ProductLabNode): ProductLabNode => {
     const { centre } = node.services
     if (keys === undefined || !centre) return node
     return {
@@ -125,7 +118,10 @@ function withCentreKeys(
 }
 
 /** Under `trust`, the stores of a lab with centres admit them to their keys, and only each other as members. */
-function withStoreRules(nodes: readonly LabNode[], complain: LabReading['complain']): readonly LabNode[] {
+function withStoreRules(
+  nodes: readonly ProductLabNode[],
+  complain: LabReading['complain'],
+): readonly ProductLabNode[] {
   if (!nodes.some(({ services }) => services['centre'])) return nodes
   const having = (...names: string[]): string[] =>
     nodes.flatMap(({ name, services }) => (names.some(one => services[one]) ? `node:${name}` : []))
@@ -144,11 +140,15 @@ function withStoreRules(nodes: readonly LabNode[], complain: LabReading['complai
   )
 }
 
-const machinesOf = ({ services }: LabNode): string[] =>
+const machinesOf = ({ services }: ProductLabNode): string[] =>
   runHere((services['stateMachines'] || {}) as StateMachineEntries).map(([name]) => name)
 
 /** A state machine shares the rule `raft` with the store. Widening it would give away the centre's keys unasked. */
-function checkFellows(node: LabNode, nodes: readonly LabNode[], complain: LabReading['complain']): void {
+function checkFellows(
+  node: ProductLabNode,
+  nodes: readonly ProductLabNode[],
+  complain: LabReading['complain'],
+): void {
   for (const machine of machinesOf(node)) {
     const barred = nodes.filter(other => !other.services['store'] && machinesOf(other).includes(machine))
     if (barred.length === 0) continue
@@ -161,7 +161,11 @@ function checkFellows(node: LabNode, nodes: readonly LabNode[], complain: LabRea
 }
 
 /** Machines that boot from a node follow the lab's centre, unless `services.boot` names another. */
-function withBootDefaults(node: LabNode, defaults: object, readKey: (key: string) => string): LabNode {
+function withBootDefaults(
+  node: ProductLabNode,
+  defaults: object,
+  readKey: (key: string) => string,
+): ProductLabNode {
   const { boot } = node.services
   if (typeof boot !== 'object' || boot === null) return node
   const own =
@@ -170,7 +174,7 @@ function withBootDefaults(node: LabNode, defaults: object, readKey: (key: string
 }
 
 /** Text that cannot be a node's name is the address of a centre outside the lab. */
-function addressOf(name: string, nodes: readonly LabNode[], complain: Complain): string {
+function addressOf(name: string, nodes: readonly ProductLabNode[], complain: Complain): string {
   const node = nodes.find(each => each.name === name)
   if (node === undefined) {
     const names = nodes.map(each => each.name)

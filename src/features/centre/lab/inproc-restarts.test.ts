@@ -34,7 +34,7 @@ it('a node that restarts waits for its turn, and does not register its certifica
     rmSync(directory, { recursive: true })
   })
   const location = new ThisProcess(FEATURES)
-  await using lab = await InprocLab.start(parseLab('f', labIn(directory)), { place: location })
+  await using lab = await InprocLab.open(FEATURES, parseLab('f', labIn(directory)), { place: location })
   await until(() => register.mock.settledResults.some(({ type }) => type === 'fulfilled'))
   const first = lab.node('n1')
   vi.clearAllMocks()

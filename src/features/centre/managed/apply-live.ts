@@ -5,11 +5,11 @@
  */
 
 import type { TlsTrust } from '../../../distributed/trust/tls/enable.ts'
-import type { NodeConfig } from '../../../node/config/config.ts'
 import { staysOpen } from '../../../node/links/link-modules.ts'
 import { takeOver } from '../../../node/links/take-over.ts'
 import { applySettings, type ConfiguredParts, hasKey } from '../../../node/running/apply-settings.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
+import type { ProductConfig } from '../../shared/product-types.ts'
 import { withDefaultRules } from '../../trust/trust-rules.ts'
 import type { ManagedNode } from './node-parts.ts'
 
@@ -20,7 +20,7 @@ import type { ManagedNode } from './node-parts.ts'
 export async function applyLive(
   node: ManagedNode,
   parts: ConfiguredParts,
-  config: NodeConfig,
+  config: ProductConfig,
   keys: readonly string[],
 ): Promise<void> {
   const { whole } = node

@@ -22,11 +22,12 @@ import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
 import { checkAssignment } from './check-assignment.ts'
 import { FollowerState, restartCause } from './follower-state.ts'
+import type { FollowerStatus } from './follower-status.ts'
 import { healthOf, recentCrashes, shortened } from './health.ts'
 import type { FailureCode, Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
 import { managedConfig } from './managed-config.ts'
-import type { FollowerStatus, ManagedNode, NodeFollower } from './node-parts.ts'
+import type { ManagedNode, NodeFollower } from './node-parts.ts'
 import { VitalServices } from './vital-services.ts'
 
 /** Pause after a failed call, in ms. It doubles with each failure in a row, and a random half of it is left out. */

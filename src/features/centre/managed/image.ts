@@ -3,6 +3,8 @@
  * node, and goes back to the last good image if a new one fails. They may be different versions of Putnext in different
  * processes, so they share only the node's folder and a heartbeat.
  */
+
+import type { NodeOptions } from '../../../node/node-options.ts'
 import type { Assignment, NodeFile, Release } from '../service/protocol/messages.ts'
 
 /** `cut-off`: the node did not reach the centre during the trial, which may also be the centre's fault. */
@@ -64,4 +66,9 @@ export interface Keeping {
   changeOwn?(file: NodeFile): void
   /** Ends the node in order, and starts it again from the current image. */
   restart(reason: string): void
+}
+
+export interface ManagedOptions extends NodeOptions {
+  /** The images and the restarts of a node whose file has `centre`. */
+  readonly keeper?: Keeping
 }

@@ -7,7 +7,6 @@
 import { resolve } from 'node:path'
 import { readPublicKey } from '../../../distributed/trust/signatures/signed-files.ts'
 import type { EventLog } from '../../../node/base/event-log.ts'
-import type { NodeConfig } from '../../../node/config/config.ts'
 import { ownFileOf, withOwnFile } from '../../../node/config/meaning.ts'
 import type { Features } from '../../../node/features.ts'
 import { alarmOrAbort, backoff } from '../../../stack/base/delay.ts'
@@ -15,6 +14,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
+import type { ProductConfig } from '../../shared/product-types.ts'
 import { DiskImages } from './disk-images.ts'
 import type { Crash, Keeping } from './image.ts'
 import { managedConfig } from './managed-config.ts'
@@ -50,7 +50,7 @@ export interface NodeSupervisorOptions {
   readonly disk: Disk
   readonly events: EventLog
   /** The node's own file, which has `centre`. */
-  readonly config: NodeConfig
+  readonly config: ProductConfig
   /** Base directory for the paths in that file. */
   readonly directory: string
   /**
@@ -71,11 +71,11 @@ interface RunEnd {
   failure: Error | null
 }
 
-export const imagesFolder = ({ name, centre }: NodeConfig, directory: string): string =>
+export const imagesFolder = ({ name, centre }: ProductConfig, directory: string): string =>
   resolve(directory, centre?.directory ?? `${name}.images`)
 
 /** @throws StackError if a key or the disk cannot be read */
-export function openImages(config: NodeConfig, directory: string, disk: Disk): Promise<DiskImages> {
+export function openImages(config: ProductConfig, directory: string, disk: Disk): Promise<DiskImages> {
   const trusted = config.centre?.trusted ?? config.signing?.trusted ?? []
   const keys = trusted.map(key => readPublicKey(key, directory))
   return DiskImages.open(disk, imagesFolder(config, directory), keys)
@@ -84,11 +84,11 @@ export function openImages(config: NodeConfig, directory: string, disk: Disk): P
 /** The arguments of `Node.start` for a life. @throws StackError if the image and the own file do not fit together */
 export async function incarnationOf(
   features: Features,
-  ownConfig: NodeConfig,
+  ownConfig: ProductConfig,
   images: DiskImages,
   { restart, crashes, memoryBytes }: Pick<Keeping, 'restart' | 'crashes' | 'memoryBytes'>,
   changeOwn = (file: Keeping['own']): void => void withOwnFile(ownConfig, file),
-): Promise<{ config: NodeConfig; keeper: Keeping }> {
+): Promise<{ config: ProductConfig; keeper: Keeping }> {
   const own = ownFileOf(ownConfig)
   return {
     config: await managedConfig(features, own, images.current, images),

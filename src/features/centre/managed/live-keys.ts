@@ -1,12 +1,12 @@
 /** Sorts the differences between two configurations into those that a running node applies and those that need a restart. */
 import { isDeepStrictEqual } from 'node:util'
-import type { NodeConfig } from '../../../node/config/config.ts'
 import { contradictions } from '../../../node/config/meaning.ts'
-import { configured, declaredServices, placedServices } from '../../../node/config/services.ts'
+import { configured, declaredServices, optionsOf, placedServices } from '../../../node/config/services.ts'
 import type { Features } from '../../../node/features.ts'
 import { isGiven } from '../../../node/links/given-addresses.ts'
 import { staysOpen } from '../../../node/links/link-modules.ts'
 import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
+import type { ProductConfig } from '../../shared/product-types.ts'
 
 /** Keys of a node file, as `hosts` or `services.echo`. */
 export interface ChangedKeys {
@@ -23,7 +23,7 @@ const ALWAYS_LIVE = ['hosts', 'dns', 'routes', 'forwarding', 'limits', 'tcp', 'a
 const differing = (before: Values, after: Values): string[] =>
   Object.keys({ ...before, ...after }).filter(key => !isDeepStrictEqual(before[key], after[key]))
 
-export function changedKeys(features: Features, before: NodeConfig, after: NodeConfig): ChangedKeys {
+export function changedKeys(features: Features, before: ProductConfig, after: ProductConfig): ChangedKeys {
   const keys = differing(before, after).flatMap(key => {
     const [from, to] = [before, after].map(config => (config as Values)[key] as Values | undefined)
     if (!MAPS.includes(key) || from === undefined || to === undefined) return key
@@ -38,10 +38,12 @@ export function changedKeys(features: Features, before: NodeConfig, after: NodeC
 }
 
 /** The services that run before and after the live part of a change, and restart for it. */
-export function restartedServices(features: Features, before: NodeConfig, after: NodeConfig): string[] {
+export function restartedServices(features: Features, before: ProductConfig, after: ProductConfig): string[] {
   const applied = withKeys(before, after, changedKeys(features, before, after).live)
   const changed = new Set(differing(before.services, applied.services))
-  const retained = configured(features, before.services).filter(({ name }) => applied.services[name] !== null)
+  const retained = configured(features, before.services).filter(
+    ({ name }) => optionsOf(applied.services, name) !== null,
+  )
   // A service may use one that comes later in the list.
   for (let count = 0; count < changed.size;) {
     count = changed.size
@@ -53,12 +55,12 @@ export function restartedServices(features: Features, before: NodeConfig, after:
   return retained.flatMap(({ name, info, options }) => {
     if (!changed.has(name) || info.change !== undefined) return []
     if (info.split === undefined) return name
-    const [from, to] = [info.split(options), info.split(applied.services[name])]
+    const [from, to] = [info.split(options), info.split(optionsOf(applied.services, name))]
     return differing(from, to).filter(hosted => hosted in from && hosted in to)
   })
 }
 
-function isLive(features: Features, key: string, before: NodeConfig, after: NodeConfig): boolean {
+function isLive(features: Features, key: string, before: ProductConfig, after: ProductConfig): boolean {
   const [top, inner = ''] = key.split('.')
   switch (top) {
     case 'services':
@@ -81,10 +83,10 @@ function isLive(features: Features, key: string, before: NodeConfig, after: Node
 }
 
 /** A link that is opened has no address from DHCP or routers yet, and only a start waits for one before it adds routes. */
-const routesAwaitAddresses = (before: NodeConfig, { links, routes }: NodeConfig): boolean =>
+const routesAwaitAddresses = (before: ProductConfig, { links, routes }: ProductConfig): boolean =>
   routes.length > 0 && links.some(link => isGiven(link) && !before.links.some(old => staysOpen(old, link)))
 
-function isLiveService(features: Features, name: string, ...configs: NodeConfig[]): boolean {
+function isLiveService(features: Features, name: string, ...configs: ProductConfig[]): boolean {
   return configs.every(({ services }) => {
     const optionsOf = (service: string): unknown => (services as Values)[service] ?? null
     const isFixed = declaredServices(features).some(
@@ -98,11 +100,11 @@ function isLiveService(features: Features, name: string, ...configs: NodeConfig[
 }
 
 /** Returns `base` with the values that `from` has for these keys. */
-export function withKeys(base: NodeConfig, from: NodeConfig, keys: readonly string[]): NodeConfig {
+export function withKeys(base: ProductConfig, from: ProductConfig, keys: readonly string[]): ProductConfig {
   const copy = (into: Values, source: Values, [key, ...rest]: string[]): Values => {
     const { [key!]: old, ...others } = into
     const value = rest.length === 0 ? source[key!] : copy(old as Values, source[key!] as Values, rest)
     return value === undefined ? others : { ...into, [key!]: value }
   }
-  return keys.reduce((config: Values, key) => copy(config, from, key.split('.')), base) as NodeConfig
+  return keys.reduce((config: Values, key) => copy(config, from, key.split('.')), base) as ProductConfig
 }

@@ -4,22 +4,24 @@
  * not.
  */
 import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/plugin.ts'
-import type { CloseReport, Node } from '../../../node/node.ts'
+import type { CloseReport } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
+import type { ProductNode } from '../../shared/product-types.ts'
 import type { DiskImages } from './disk-images.ts'
+import type { ManagedOptions } from './image.ts'
 import { incarnationOf, NodeSupervisor, type NodeSupervisorOptions, type RunControl } from './keeper.ts'
 
 export class SupervisedNode implements Supervisor {
   /** Null between two lives. */
-  node: Node | null = null
+  node: ProductNode | null = null
   /** The first life that starts. */
-  readonly first: Promise<Node>
+  readonly first: Promise<ProductNode>
   /** Resolves when no life is in the middle of its start. */
   private starting: Promise<unknown> = Promise.resolve()
   private readonly context: SupervisorContext
   private readonly ending = new AbortController()
   private readonly done: Promise<void>
-  private onFirst: (node: Node) => void = () => {}
+  private onFirst: (node: ProductNode) => void = () => {}
   /** Ends the current life at once. */
   private endAbruptly: (reason: Error) => Promise<void> = async () => {}
 
@@ -35,9 +37,10 @@ export class SupervisedNode implements Supervisor {
 
   private async live(images: DiskImages, control: RunControl): Promise<void> {
     const { context } = this
-    const begin = async (): Promise<Node> => {
+    const begin = async (): Promise<ProductNode> => {
       const { config, keeper } = await incarnationOf(context.features, context.config, images, control)
-      return context.start(config, { keeper, events: context.events, signal: control.stop })
+      const options: ManagedOptions = { keeper, events: context.events, signal: control.stop }
+      return context.start(config, options)
     }
     const start = context.machine.still?.(begin) ?? begin()
     this.starting = start.catch(() => {})

@@ -1,8 +1,9 @@
 /** Declares the service `centre`: configuration and upgrades for the nodes that follow it. */
 
 import * as v from 'valibot'
+import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
 import { CENTRE_KEYS_RULE } from '../../../distributed/store/protocol/port.ts'
-import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { onTcp } from '../../../node/services/declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../../../node/services/kernel-options.ts'
 import { from, portOption, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
 import { CENTRE_PORT, COMMANDS_RULE, NODES_RULE } from './protocol/settings.ts'
@@ -10,7 +11,7 @@ import { CENTRE_PORT, COMMANDS_RULE, NODES_RULE } from './protocol/settings.ts'
 const number = (min: number, max: number, standard: number, text: string) =>
   v.pipe(v.optional(wholeNumber(min, max), standard), v.description(`${text} (${standard})`))
 
-export const centre = declareService({
+export const centre = declareClusterService({
   grants: 'code',
   options: serviceOptions(
     'A controller that configures and upgrades a fleet of nodes. Write true, or a map of options. The ' +

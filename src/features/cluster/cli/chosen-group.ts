@@ -5,13 +5,13 @@ import { STATE_MACHINE_PORT } from '../../../distributed/state-machine/port.ts'
 import { machineGroupWording } from '../../../distributed/state-machine/wording.ts'
 import { type GroupWording, STORE_GROUP } from '../../../distributed/store/protocol/group-wording.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
-import type { NodeStatus } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import type { CalledGroup, StoreTarget } from '../../shared/cli/remote/node-store-caller.ts'
 import { storeAddresses } from '../../shared/cli/remote/store-address.ts'
+import type { ProductStatus } from '../../shared/product-types.ts'
 import { runHere } from '../../state-machine/service/options.ts'
 
 interface ChosenGroup {
@@ -32,7 +32,7 @@ interface GroupChoice {
  */
 export function groupAmong(
   node: string,
-  { store, stateMachines }: Partial<Pick<NodeStatus['services'], 'store' | 'stateMachines'>>,
+  { store, stateMachines }: Partial<Pick<ProductStatus['services'], 'store' | 'stateMachines'>>,
   { machine, port }: GroupChoice,
 ): ChosenGroup {
   const running = runHere(stateMachines ?? {})
@@ -54,7 +54,7 @@ async function chooseGroup(invocation: Invocation, node: string): Promise<Chosen
   const { args, host } = invocation
   const choice = { machine: args.string('machine'), port: args.number('port') }
   if (storeAddresses(node, STORE_PORT, host.env) === null) {
-    const { services } = await nodeClient(invocation, node).status()
+    const { services }: ProductStatus = await nodeClient(invocation, node).status()
     const chosen = groupAmong(node, services, choice)
     const [other] = runHere(services.stateMachines ?? {})[0] ?? []
     if (chosen.machine === null && choice.port === undefined && other !== undefined)

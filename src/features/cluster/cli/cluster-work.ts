@@ -20,6 +20,7 @@ import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { followedStore, storeCallerOf } from '../../shared/cli/remote/node-store.ts'
 import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
 import { findSoon } from '../../shared/cli/remote/young-node.ts'
+import type { ProductStatus } from '../../shared/product-types.ts'
 
 /** Maximum pieces of work listed per member. */
 const WORK_SHOWN = 8
@@ -66,7 +67,7 @@ const plainStore = (caller: RpcCaller): StoreClient => new StoreClient(new Store
 /** Reads the cluster's current state from its store. In a replicated store, any member can name the leader. */
 export async function findCluster(invocation: Invocation, clientOf = plainStore): Promise<FoundCluster> {
   const node = nodeClient(invocation)
-  const { services, uptimeSeconds } = await node.status()
+  const { services, uptimeSeconds }: ProductStatus = await node.status()
   const { cluster = null, store = [], port = 0 } = services.member ?? {}
   const given = invocation.args.string('cluster') ?? cluster
   const { signal } = invocation
@@ -83,7 +84,8 @@ export async function findCluster(invocation: Invocation, clientOf = plainStore)
 export async function findClusterStore(invocation: Invocation): Promise<Omit<FoundCluster, 'cluster'>> {
   const { args, signal } = invocation
   const node = nodeClient(invocation)
-  const { cluster: name, store = [], port } = (await node.status()).services.member ?? {}
+  const { services }: ProductStatus = await node.status()
+  const { cluster: name, store = [], port } = services.member ?? {}
   const isElsewhere = args.string('cluster') !== undefined || args.number('port') !== undefined
   if (name === undefined || port === undefined || store.length === 0 || isElsewhere)
     return findCluster(invocation)

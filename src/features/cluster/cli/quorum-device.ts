@@ -3,10 +3,10 @@
 import { isIP } from 'node:net'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import { isReachable } from '../../../node/network/live-addresses.ts'
-import type { NodeStatus } from '../../../node/node.ts'
 import { splitHostPort } from '../../../stack/base/address/hosts.ts'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { ProductStatus } from '../../shared/product-types.ts'
 
 /** Matches `n3` or `LAB/n3`. Text with only digits and dots is a malformed address, not a name. */
 const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
@@ -18,7 +18,7 @@ const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
  */
 export async function deviceEndpoint(
   endpoint: string,
-  statusOf: (node: string) => Promise<Pick<NodeStatus, 'links' | 'services'>>,
+  statusOf: (node: string) => Promise<Pick<ProductStatus, 'links' | 'services'>>,
 ): Promise<string> {
   if (endpoint === 'none') return ''
   const [address = endpoint, port = '1'] = splitHostPort(endpoint)
@@ -29,7 +29,10 @@ export async function deviceEndpoint(
   })
 }
 
-function witnessEndpoint(node: string, { links, services }: Pick<NodeStatus, 'links' | 'services'>): string {
+function witnessEndpoint(
+  node: string,
+  { links, services }: Pick<ProductStatus, 'links' | 'services'>,
+): string {
   const [address] = links.flatMap(({ addresses }) => addresses).filter(isReachable)
   if (services.witness == null || address === undefined)
     throw new StackError('ERR_NOT_FOUND', `${node} is not a quorum device`, {

@@ -6,9 +6,9 @@ import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import type { LabHooks } from '../../../lab/plugin.ts'
 import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
-import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { portNumber } from '../../../node/services/options.ts'
+import type { ProductLabNode } from '../../shared/product-types.ts'
 import { GRACE_MS } from '../service/jobs/limits.ts'
 
 const labClusterSchema = v.pipe(
@@ -38,13 +38,6 @@ interface LabWithCluster extends LabInput {
   readonly cluster?: v.InferOutput<typeof labClusterSchema> | undefined
 }
 
-declare module '../../../lab/topology/topology.ts' {
-  interface LabNode {
-    /** As in a node file; absent for none. */
-    readonly cluster?: NonNullable<NodeConfigInput['cluster']>
-  }
-}
-
 export const clusterInLab: LabHooks<LabWithCluster> = {
   labKeys: { keys: { cluster: labClusterSchema }, keysBefore: 'trust' },
   placeInLab(nodes, { input, complain, addressOf }) {
@@ -65,11 +58,11 @@ export const clusterInLab: LabHooks<LabWithCluster> = {
     else if (store !== undefined) cluster.store = store.map((one, i) => storeOf(one, ['cluster', 'store', i]))
     return nodes.map(node => (node.kind === 'stack' ? { ...node, cluster } : node))
   },
-  inNodeFile: ({ cluster }) => cluster && { cluster },
+  inNodeFile: ({ cluster }: ProductLabNode) => cluster && { cluster },
   // A node that is killed within the grace of its tasks would not save its other services.
   graceMs: ({ services }) => (services['jobs'] ? GRACE_MS : 0),
   // The users of a store need it, and the path to it, to remove their entries (such as names and service state).
-  endingTurn({ services, cluster }, features) {
+  endingTurn({ services, cluster }: Omit<ProductLabNode, 'dependsOn'>, features) {
     // A user's own service may use the cluster's store, too.
     const usesCluster = declaredServices(features).some(
       ([name, info]) => (info.usesClusterStore || name === 'own') && services[name],

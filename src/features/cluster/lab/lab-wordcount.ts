@@ -3,10 +3,10 @@
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { lazyStore } from '../../../distributed/store/client/lazy-store.ts'
 import { Player, type Plays, runSimProgram } from '../../../lab/player/player.ts'
-import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { Prng } from '../../../stack/base/prng.ts'
+import type { ProductNode } from '../../shared/product-types.ts'
 import { memberOf } from '../node-member.ts'
 import { submitJob, watchJob } from '../service/mapreduce/job/submit.ts'
 import { JobPhase, type JobSpec, type JobState, StepKind } from '../service/mapreduce/mapreduce-types.ts'
@@ -44,7 +44,7 @@ export class LabWordCount extends Player {
       get isOver() {
         return signal.aborted
       },
-      live: (worker: Node) => this.work(worker),
+      live: (worker: ProductNode) => this.work(worker),
     }
     for (const name of new Set(workers)) this.workers.push(runSimProgram({ world, lab, from: name }, program))
     const report = (text: string): void => {
@@ -57,7 +57,7 @@ export class LabWordCount extends Player {
     counting.catch(error => report(`gets no result: ${(error as Error).message}`))
   }
 
-  private async work(node: Node): Promise<void> {
+  private async work(node: ProductNode): Promise<void> {
     const { name, runtime } = node
     const member = memberOf(node)!
     const { signal } = this.ended
@@ -70,7 +70,7 @@ export class LabWordCount extends Player {
     await service.close()
   }
 
-  private async count(node: Node, report: (text: string) => void): Promise<void> {
+  private async count(node: ProductNode, report: (text: string) => void): Promise<void> {
     const random = new Prng(this.world.seed)
     const word = (): string => VOCABULARY[random.below(VOCABULARY.length)]!
     const lines = Array.from({ length: LINES }, () => Array.from({ length: WORDS_PER_LINE }, word))
@@ -116,7 +116,7 @@ export class LabWordCount extends Player {
   }
 }
 
-function clusterOf(node: Node): { readonly store: StoreClient; readonly cluster: string } {
+function clusterOf(node: ProductNode): { readonly store: StoreClient; readonly cluster: string } {
   const { cluster, store, port } = node.config.services.member!
   const [address, ...others] = store as [string, ...string[]]
   return { cluster, store: lazyStore(node, { address, others, port }, () => {}) }

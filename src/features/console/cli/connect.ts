@@ -11,6 +11,7 @@ import { dialKernel, dialNode } from '../../../tools/cli/remote/dial.ts'
 import { calledName, findHost } from '../../../tools/cli/remote/host-port.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { storeAddresses } from '../../shared/cli/remote/store-address.ts'
+import type { ProductStatus } from '../../shared/product-types.ts'
 import { CONSOLE_PORT, type ConsoleAddress, shellAdvice } from '../service/options.ts'
 
 /** Time for the connection and its handshake, in ms. */
@@ -57,7 +58,10 @@ async function managedRoute(invocation: Invocation, chosen: ControlClient | null
 
 async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
   const node = nodeClient(invocation)
-  const [{ name, services, centre }, isTrusted] = await Promise.all([node.status(), hasTrust(node)])
+  const [{ name, services, centre }, isTrusted]: [ProductStatus, boolean] = await Promise.all([
+    node.status(),
+    hasTrust(node),
+  ])
   if (!services.console)
     throw new StackError('ERR_NOT_FOUND', `${name} has no console`, {
       hint: shellAdvice(name, { managed: centre !== undefined, trusted: isTrusted }, '127.0.0.1'),

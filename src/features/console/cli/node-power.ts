@@ -9,6 +9,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import type { CommandRun, Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
+import type { ProductConfig, ProductLabNode } from '../../shared/product-types.ts'
 import { POWER_REQUESTS, type PowerRequest } from '../service/power/options.ts'
 import { type PoweredNode, type PowerResult, switchPower } from '../service/power/run.ts'
 import { askCentreAbout } from './ask-centre.ts'
@@ -55,7 +56,7 @@ async function switchNode(
 function ofFile(features: Features, path: string): LocalPower | null {
   const isPath = path.includes('/') && statSync(path, { throwIfNoEntry: false })?.isFile() === true
   if (!isPath && !/\.(?:ya?ml|json)$/.test(path)) return null
-  const { name, power, centre } = readNodeConfig(features, path)
+  const { name, power, centre }: ProductConfig = readNodeConfig(features, path)
   return { name, power, labels: centre?.labels ?? {}, directory: dirname(path) }
 }
 
@@ -72,7 +73,7 @@ function ofLab(target: string, { host }: Invocation): LocalPower | null {
       hint: `choose one: ${found.map(({ lab }) => `${lab}/${target}`).join(', ')}`,
     })
   if (found[0] === undefined) return null
-  const { name, power, centre } = found[0].node
+  const { name, power, centre }: ProductLabNode = found[0].node
   const given = typeof centre === 'object' && 'labels' in centre ? centre.labels : undefined
   const labels = Object.fromEntries(Object.entries(given ?? {}).map(([key, value]) => [key, String(value)]))
   const asksCentre = power === undefined && centre !== undefined

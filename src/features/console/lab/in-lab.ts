@@ -3,17 +3,10 @@
 import { resolve } from 'node:path'
 import type { LabHooks } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
-import type { NodeConfigInput } from '../../../node/config/schema.ts'
+import type { ProductConfigInput } from '../../shared/product-types.ts'
 import { powerSchema } from '../service/power/options.ts'
 
-type LabWithPower = LabInput<{ readonly power?: NodeConfigInput['power'] }>
-
-declare module '../../../lab/topology/topology.ts' {
-  interface LabNode {
-    /** Commands that switch the node's machine, and their working directory; absent for none. */
-    readonly power?: { readonly commands: NodeConfigInput['power']; readonly directory: string }
-  }
-}
+type LabWithPower = LabInput<{ readonly power?: ProductConfigInput['power'] }>
 
 export const powerInLab: LabHooks<LabWithPower> = {
   labNodeKeys: {

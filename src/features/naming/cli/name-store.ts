@@ -9,6 +9,7 @@ import { timersOf } from '../../../stack/machine/timers.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
+import type { ProductServices } from '../../shared/product-types.ts'
 import { Names, type NamesOptions } from '../service/names.ts'
 
 const WITHOUT_NAMES =
@@ -27,7 +28,7 @@ export async function namesCaller(
   const node = invocation.args.required('NODE')
   const client = nodeClient(invocation)
   const given = invocation.args.number('port')
-  const { names } = (await client.status()).services
+  const { names }: ProductServices = (await client.status()).services
   const elsewhere = names === null || names === undefined || given !== undefined ? null : names
   const endpoint =
     elsewhere === null

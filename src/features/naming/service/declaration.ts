@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { locateStore, storeKeys } from '../../../distributed/serving/cluster-options.ts'
-import { declareService } from '../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
 import { byName, portNumber, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
 import { isServiceName, TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 
@@ -29,7 +29,7 @@ const announced = v.pipe(
   v.description('Names and TCP ports to register while this node runs. Example: {web: 80}'),
 )
 
-export const names = declareService({
+export const names = declareClusterService({
   grants: 'answers',
   sharesProcess: true,
   options: serviceOptions('Registers and finds services by name. Write true, or a map of options', {

@@ -2,7 +2,8 @@
 
 import * as v from 'valibot'
 import { locateStore, optionalStore, storeKeys } from '../../../distributed/serving/cluster-options.ts'
-import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
+import { onUdpAndTcp } from '../../../node/services/declaration.ts'
 import { kernel } from '../../../node/services/kernel-options.ts'
 import {
   addressOption,
@@ -128,7 +129,7 @@ const options = v.pipe(
   ),
 )
 
-export const nfs = declareService({
+export const nfs = declareClusterService({
   grants: 'data',
   uses: () => ['rpcbind'],
   options,

@@ -1,8 +1,9 @@
 /** A node's file server: started with the node or on failover, and registered with the node's rpcbind. */
 
 import { RpcbindClient, RpcRegistration } from '../../../distributed/rpc/index.ts'
+import type { ClusterServiceContext } from '../../../distributed/serving/cluster-service.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
+import type { RunningService } from '../../../node/services/declaration.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Callers } from '../../../stack/socket/caller-gate.ts'
 import { rpcbind } from '../../rpc/service/declaration.ts'
@@ -28,7 +29,7 @@ export interface NfsConfig {
 
 type Close = () => Promise<void>
 
-export async function startNfs(config: NfsConfig, context: ServiceContext): Promise<RunningService> {
+export async function startNfs(config: NfsConfig, context: ClusterServiceContext): Promise<RunningService> {
   const exports = Object.fromEntries(
     Object.entries(config.exports).map(([name, each]) => [
       name,
@@ -42,7 +43,7 @@ export async function startNfs(config: NfsConfig, context: ServiceContext): Prom
 }
 
 /** With `kernel: true`, the addresses are the host's, whose links the node does not know. */
-const healthOf = (options: NfsConfig, { host, network }: ServiceContext): ServerHealth =>
+const healthOf = (options: NfsConfig, { host, network }: ClusterServiceContext): ServerHealth =>
   new ServerHealth(host.runtime, options.kernel === true ? {} : network, options)
 
 function running(needs: ServerHealth, health: () => string | null, stop: Close): RunningService {
@@ -53,7 +54,7 @@ function running(needs: ServerHealth, health: () => string | null, stop: Close):
   return { health, close, abandon: close }
 }
 
-async function serveAlone(options: NfsConfig, context: ServiceContext): Promise<RunningService> {
+async function serveAlone(options: NfsConfig, context: ClusterServiceContext): Promise<RunningService> {
   const server = await NfsServer.start(context.host, options)
   const forget = await register(options, context, server).catch(async error => {
     await server.close()
@@ -67,7 +68,7 @@ async function serveAlone(options: NfsConfig, context: ServiceContext): Promise<
   return running(needs, health, () => forget().finally(() => server.close()))
 }
 
-function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClient): RunningService {
+function takeTurns(options: NfsConfig, context: ClusterServiceContext, store: StoreClient): RunningService {
   const { host, network } = context
   const { runtime } = host
   const { virtualAddress } = options
@@ -110,7 +111,7 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
 /** @returns a function that removes the entries */
 async function register(
   { kernel }: NfsConfig,
-  { host, find }: ServiceContext,
+  { host, find }: ClusterServiceContext,
   { rpc, listening, locks }: NfsServer,
 ): Promise<Close> {
   const port = find(rpcbind)?.options.port

@@ -2,24 +2,18 @@
 
 import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
-import type { LabModule, LabNode } from '../../../lab/topology/topology.ts'
+import type { LabModule } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { distinguishesTransports } from '../../../stack/inet/filter/distinguishes-transports.ts'
 import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
 import type { FilterHook } from '../../../stack/inet/filter/rules/rule-set.ts'
+import type { ProductLabNode } from '../../shared/product-types.ts'
 import { transportKey } from '../transport-key.ts'
 
 interface TransportKey {
   readonly transport?: string | undefined
 }
 interface LabWithTransport extends LabInput<TransportKey>, TransportKey {}
-
-declare module '../../../lab/topology/topology.ts' {
-  interface LabNode {
-    /** As in a node file; absent for TCP. */
-    readonly transport?: string
-  }
-}
 
 /** The hooks that a forwarded packet passes in a node's main filter, and in a filter on a link. */
 const MAIN_HOOKS: readonly FilterHook[] = ['prerouting', 'forward', 'postrouting']
@@ -39,16 +33,16 @@ const rulesIn = (module: LabModule): unknown =>
   typeof module === 'string' ? undefined : Object(module['filter']).rules
 
 /** Whether a node's rules may tell forwarded TCP from a transport. */
-const filtersForwardedTcp = ({ filter, modules }: LabNode): boolean =>
+const filtersForwardedTcp = ({ filter, modules }: ProductLabNode): boolean =>
   tells(filter?.rules, MAIN_HOOKS) || modules.some(module => tells(rulesIn(module), LINK_HOOKS))
 
-const isFilteringRouter = ({ kind, forward, filter, modules }: LabNode): boolean =>
+const isFilteringRouter = ({ kind, forward, filter, modules }: ProductLabNode): boolean =>
   kind === 'stack' && forward !== false && (filter !== undefined || modules.some(rulesIn))
 
 function placeTransport(
-  nodes: readonly LabNode[],
+  nodes: readonly ProductLabNode[],
   { input, complain }: LabReading<LabWithTransport>,
-): LabNode[] {
+): ProductLabNode[] {
   const placed = nodes.map(node => {
     const own = input.nodes[node.name]?.transport
     if (own !== undefined && node.kind !== 'stack')
@@ -81,5 +75,5 @@ export const transportInLab: LabHooks<LabWithTransport> = {
     actOn: 'stacks',
   },
   placeInLab: placeTransport,
-  inNodeFile: ({ transport }) => (transport === undefined ? undefined : { transport }),
+  inNodeFile: ({ transport }: ProductLabNode) => (transport === undefined ? undefined : { transport }),
 }

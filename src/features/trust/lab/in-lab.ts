@@ -2,6 +2,7 @@
 import * as v from 'valibot'
 import type { RunningNodes } from '../../../lab/player/stage.ts'
 import type { InprocCertifier, LabCertifier, LabHooks } from '../../../lab/plugin.ts'
+import type { ProductConfig, ProductLabNode, ProductTopology } from '../../shared/product-types.ts'
 import type { LabAuthority } from './lab-authority.ts'
 import { installAuthority, joinedTrust, withLabAuthority } from './lab-renewal.ts'
 import { installTrust, type LabWithTrust, labTrustSchema } from './lab-trust.ts'
@@ -23,9 +24,9 @@ const trustKey = (keysBefore: string, text: string) => ({
 })
 
 const certifier: LabCertifier = {
-  certifies: node => node.trust !== undefined,
+  certifies: (node: ProductLabNode) => node.trust !== undefined,
 
-  async inNamespace(features, node, topology, files) {
+  async inNamespace(features, node: ProductLabNode, topology, files) {
     if (node.trust === undefined) return joinedTrust(node, files.socket(node.name))
     // A running node notices the new files by itself.
     const { writeLabCertificate } = await import('./lab-authority.ts')
@@ -37,19 +38,19 @@ const certifier: LabCertifier = {
     }
   },
 
-  async beforeMachines(features, topology, files) {
+  async beforeMachines(features, topology: ProductTopology, files) {
     if (topology.nodes.every(({ trust }) => trust === undefined)) return
     const { LabAuthority } = await import('./lab-authority.ts')
     new LabAuthority(features, topology).save(files)
   },
 
-  async inProcess(features, topology, virtualMs): Promise<AuthorityCertifier> {
+  async inProcess(features, topology: ProductTopology, virtualMs): Promise<AuthorityCertifier> {
     const authority = topology.nodes.some(({ trust }) => trust !== undefined)
       ? new (await import('./lab-authority.ts')).LabAuthority(features, topology, virtualMs)
       : null
     return {
       authority,
-      keysOf(node, { control, folder }) {
+      keysOf(node: ProductLabNode, { control, folder }) {
         if (authority === null || node.trust === undefined) return joinedTrust(node, control)
         const signer = () => ({ ...authority.signer, directory: folder(virtualMs ? 'authority' : 'trust') })
         return { trust: authority.configOf(node), ...withLabAuthority(node, signer) }
@@ -70,8 +71,9 @@ export const trustInLab: LabHooks<LabWithTrust> = {
   },
   placeInLab: (nodes, file) => installAuthority(installTrust(nodes, file), file.complain),
   // Some services check whether their node has `trust`. The real files replace these when the node starts.
-  inNodeFile: ({ trust }) => trust && { trust: { root: 'root', certificate: 'certificate', key: 'key' } },
-  inLabTrial: ({ trust, ...config }) =>
+  inNodeFile: ({ trust }: ProductLabNode) =>
+    trust && { trust: { root: 'root', certificate: 'certificate', key: 'key' } },
+  inLabTrial: ({ trust, ...config }: ProductConfig) =>
     trust ? { ...config, services: { ...config.services, authority: null } } : config,
   certifier,
 }

@@ -22,7 +22,7 @@ import { announcedAddresses } from '../../../lab/file/plugin-settings.ts'
 import type { CertifierFiles } from '../../../lab/plugin.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
-import { type LabNode, linksOf, type Topology } from '../../../lab/topology/topology.ts'
+import { linksOf } from '../../../lab/topology/topology.ts'
 import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { Features } from '../../../node/features.ts'
@@ -31,11 +31,12 @@ import { HostRandom } from '../../../stack/base/host-random.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { servedAddresses } from '../../balancer/lab/in-lab.ts'
+import type { ProductLabNode, ProductTopology } from '../../shared/product-types.ts'
 import type { TrustConfig } from '../options.ts'
 
 export class LabAuthority {
   private readonly features: Features
-  private readonly topology: Topology
+  private readonly topology: ProductTopology
   private readonly stored: StoredAuthority
   private readonly options: () => IssueOptions
 
@@ -43,7 +44,12 @@ export class LabAuthority {
    * @param virtualMs - time of day in a simulation
    * @param stored - an existing authority; a new one by default
    */
-  constructor(features: Features, topology: Topology, virtualMs?: () => number, stored?: StoredAuthority) {
+  constructor(
+    features: Features,
+    topology: ProductTopology,
+    virtualMs?: () => number,
+    stored?: StoredAuthority,
+  ) {
     this.features = features
     this.topology = topology
     // A simulation repeats only if the certificates have the same sizes and serial numbers in each run.
@@ -64,7 +70,7 @@ export class LabAuthority {
     writeAuthority(directory.trust, this.stored)
   }
 
-  certify(node: LabNode): KeyHolder {
+  certify(node: ProductLabNode): KeyHolder {
     const { topology } = this
     const { name, addresses, silent = [], ports = [], services, trust } = node
     const onLinks = linksOf(topology, name).flatMap(({ ends }) => ends.filter(end => end.node === name))
@@ -94,7 +100,7 @@ export class LabAuthority {
   }
 
   /** The key `trust` for a node of this process, without files. */
-  configOf(node: LabNode): TrustConfig {
+  configOf(node: ProductLabNode): TrustConfig {
     const { key, chain } = certifiedKeyOf(this.certify(node))
     return {
       root: certificatesPem(this.stored.roots),
@@ -119,8 +125,8 @@ const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 export function writeLabCertificate(
   features: Features,
   directory: CertifierFiles,
-  topology: Topology,
-  node: LabNode,
+  topology: ProductTopology,
+  node: ProductLabNode,
 ): void {
   const stored = hasAuthority(directory.trust) ? readAuthority(directory.trust) : undefined
   const authority = new LabAuthority(features, topology, undefined, stored)

@@ -5,24 +5,27 @@ import { join } from 'node:path'
 import type { NodeKeys } from '../../../lab/plugin.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { Complain } from '../../../lab/topology/complaints.ts'
-import type { LabNode } from '../../../lab/topology/topology.ts'
+import type { ProductLabNode } from '../../shared/product-types.ts'
 
 /** Stands for the directory of the lab's own authority, which is known only when the lab starts. */
 const OF_LAB = '(the lab)'
 const JOINED_FILE = 'trust.json'
 
-type Services = LabNode['services']
+type Services = ProductLabNode['services']
 
 const optionsOf = ({ authority }: Services): Readonly<Record<string, unknown>> =>
   typeof authority === 'object' ? authority : {}
 
 /** Makes a `services.authority` without a directory serve the lab's authority, and the other nodes renew there. */
-export function installAuthority(nodes: readonly LabNode[], complain: Complain): readonly LabNode[] {
+export function installAuthority(
+  nodes: readonly ProductLabNode[],
+  complain: Complain,
+): readonly ProductLabNode[] {
   const [server, ...more] = nodes.filter(
     ({ services }) => services['authority'] && !('directory' in optionsOf(services)),
   )
   if (server === undefined) return nodes
-  const path = ({ name }: LabNode): string[] => ['nodes', name, 'services', 'authority']
+  const path = ({ name }: ProductLabNode): string[] => ['nodes', name, 'services', 'authority']
   if (server.trust === undefined)
     complain(path(server), 'its node needs a certificate: write "trust: true" into the lab file')
   for (const other of more) complain(path(other), `${server.name} serves the lab's CA already`)
@@ -39,7 +42,7 @@ export function installAuthority(nodes: readonly LabNode[], complain: Complain):
 }
 
 /** @param files - returns the options that lead to the lab's authority; called only if these services need them */
-export function withLabAuthority({ services }: LabNode, files: () => object): NodeKeys | undefined {
+export function withLabAuthority({ services }: ProductLabNode, files: () => object): NodeKeys | undefined {
   const options = optionsOf(services)
   if (options['directory'] !== OF_LAB) return undefined
   return { services: { ...services, authority: { ...options, ...files() } } } as NodeKeys
@@ -52,7 +55,10 @@ export function joinedPlace(controlSocket: string): { readonly directory: string
 }
 
 /** The `trust` of a node that began without a certificate, once it has joined. */
-export function joinedTrust({ allowAfterJoin = {} }: LabNode, controlSocket: string | undefined): NodeKeys {
+export function joinedTrust(
+  { allowAfterJoin = {} }: ProductLabNode,
+  controlSocket: string | undefined,
+): NodeKeys {
   const file = controlSocket && joinedPlace(controlSocket).file
   if (!file || !existsSync(file)) return {}
   return { trust: { ...JSON.parse(readFileSync(file, 'utf8')), allow: allowAfterJoin } }

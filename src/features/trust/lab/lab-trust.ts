@@ -5,7 +5,8 @@ import type { LabReading } from '../../../lab/plugin.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import type { Features } from '../../../node/features.ts'
-import { allowSchema, plainSchema, type TrustConfig } from '../options.ts'
+import type { LabNodeTrust } from '../options.ts'
+import { allowSchema, plainSchema } from '../options.ts'
 import { ruleNames, unknownRules } from '../trust-rules.ts'
 
 const UNIT_MS: Readonly<Record<string, number>> = {
@@ -42,23 +43,6 @@ interface TrustKey {
   readonly trust?: LabTrustInput | undefined
 }
 export interface LabWithTrust extends LabInput<TrustKey>, TrustKey {}
-
-declare module '../../../lab/topology/topology.ts' {
-  interface LabNode {
-    /** Absent for a node without a certificate. */
-    readonly trust?: LabNodeTrust
-    /** For a node without a certificate: the lab's rules, which apply once it has joined. */
-    readonly allowAfterJoin?: LabNodeTrust['allow']
-  }
-}
-
-export interface LabNodeTrust {
-  readonly allow: TrustConfig['allow']
-  readonly plain?: string[]
-  readonly lifetimeMs: number
-  /** Address at which the node renews; absent unless a node serves the lab's authority. */
-  readonly authority?: string
-}
 
 /**
  * Merges a node's own settings into the lab's. Leaves out the lab's rules for other nodes' own services.

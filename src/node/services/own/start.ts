@@ -25,7 +25,10 @@ interface Issue {
 type ProcessorCount = number | 'all'
 
 /** The context of a service under `services.own`. @sealed */
-export interface OwnServiceContext extends ServiceContext {
+export interface OwnServiceContext extends ServiceContext, AddressesAndRoutes {}
+
+/** The addresses and routes that a service holds while it runs. */
+export interface AddressesAndRoutes {
   /**
    * Adds an address to a link and announces it, unless the service holds it already. It goes when the service stops, or
    * fails to start.
@@ -47,16 +50,13 @@ export interface OwnServiceContext extends ServiceContext {
 }
 
 /** A custom service of a node, as the default export of its file. */
-export interface OwnService<Options = Record<string, unknown>> {
+export interface OwnService<Options = Record<string, unknown>, Context = OwnServiceContext> {
   /** Validates the keys other than `module`. Without it, `start` gets them unchecked. */
   readonly options?: OptionsSchema<Options>
   /** Number of the node's threads that run the service. Each thread has a separate instance. Default: 1. */
   readonly processors?: ProcessorCount | ((options: Options) => ProcessorCount)
   /** Starts the service. The node later stops it through the returned object. */
-  start(
-    options: Options,
-    context: OwnServiceContext,
-  ): RunningService | undefined | Promise<RunningService | undefined>
+  start(options: Options, context: Context): RunningService | undefined | Promise<RunningService | undefined>
 }
 
 interface Loaded {

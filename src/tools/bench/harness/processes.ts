@@ -192,7 +192,8 @@ interface NodeTotals {
 const READY_FD = 4
 
 interface NodeProcessOptions {
-  readonly config: NodeConfigInput
+  /** The keys of a node file, which may be those of a feature. */
+  readonly config: Omit<NodeConfigInput, 'services'> & { readonly services?: object | undefined }
   /** Directory for the node's configuration and control socket. */
   readonly directory: string
   /** Path of the CLI entry file. Default: this package's. */

@@ -2,6 +2,7 @@
 import * as v from 'valibot'
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
 import { ipAddress, portOption, serviceOptions } from '../../../node/services/options.ts'
+import type { ViewContext } from './service.ts'
 
 export const VIEW_PORT = 7388
 const TICKET = 'must be 16 to 200 letters, digits, - or _, as from "openssl rand -hex 16"'
@@ -49,5 +50,5 @@ export const view = declareService({
       message: 'other machines need a ticket: add {ticket: SECRET}, or give the node trust',
     }
   },
-  start: async (given, context) => (await import('./service.ts')).startView(given, context),
+  start: async (given, context: ViewContext) => (await import('./service.ts')).startView(given, context),
 })

@@ -5,7 +5,7 @@ import { listHostPort } from '../../../node/status/port-access.ts'
 import type { PageAccess } from './access.ts'
 import { LOOPBACK, listenOnHost, listenOnNode } from './listen.ts'
 import { admitOwnUser } from './own-user.ts'
-import type { SelfView } from './shown.ts'
+import type { SelfView, SelfViewOptions } from './shown.ts'
 
 /** Time without a request after which the watch ends and its events are forgotten, in ms. */
 const IDLE_MS = 120_000
@@ -19,7 +19,12 @@ interface ViewConfig {
   readonly plumb: boolean
 }
 
-export async function startView(config: ViewConfig, context: ServiceContext): Promise<RunningService> {
+export interface ViewContext extends ServiceContext {
+  /** Loads the function with which the node watches itself, for its page. The feature adds it. */
+  loadSelfView(): Promise<(options: SelfViewOptions) => SelfView>
+}
+
+export async function startView(config: ViewConfig, context: ViewContext): Promise<RunningService> {
   const { port, address, ticket, plumb } = config
   const viewSelf = await context.loadSelfView()
   let view: SelfView | null = null

@@ -15,10 +15,11 @@ import { Simulation } from '../../../../lab/sim/lab.ts'
 import type { Platter } from '../../../../lab/sim/platter.ts'
 import { World } from '../../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../../lab/topology/addressing.ts'
-import { nodeOf, type Topology } from '../../../../lab/topology/topology.ts'
+import { nodeOf } from '../../../../lab/topology/topology.ts'
 import type { NodeEvent } from '../../../../node/base/event-log.ts'
 import type { Features } from '../../../../node/features.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
+import type { ProductNode, ProductTopology } from '../../../shared/product-types.ts'
 import { sendCommand } from '../../service/client/command.ts'
 import type { CentreOverview } from '../../service/protocol/overview.ts'
 import { CENTRE_PORT } from '../../service/protocol/settings.ts'
@@ -40,7 +41,12 @@ const QUIET_CALL_MS = 4_000
 /** Longest wait for a condition, in ms. */
 const WAIT_MS = 600_000
 
-function siteLab(features: Features, names: readonly string[], seed: number, key: SigningKey): Topology {
+function siteLab(
+  features: Features,
+  names: readonly string[],
+  seed: number,
+  key: SigningKey,
+): ProductTopology {
   const fileOf = (name: string): object => {
     if (MEMBERS.includes(name))
       return { services: { store: { directory: '/store', replicated: true, electionMs: 400 } } }
@@ -75,7 +81,7 @@ let installed: InstalledSite | null = null
 
 export class UpgradeSite {
   readonly world: World
-  readonly topology: Topology
+  readonly topology: ProductTopology
   /** The managed nodes. */
   readonly names: readonly string[]
   /** The nodes on which the new version has ever begun to start. */
@@ -235,7 +241,7 @@ export class UpgradeSite {
 
   /** Lists the nodes that do not answer with this version, or whose follower is not at rest with it. */
   notSettledOn(version: string): string[] {
-    const running = new Map(this.world.nodes.map(node => [node.name, node]))
+    const running = new Map<string, ProductNode>(this.world.nodes.map(node => [node.name, node]))
     return this.names.filter(name => {
       if (this.answers.get(name) !== version) return true
       const status = running.get(name)?.status().centre

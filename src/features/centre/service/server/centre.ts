@@ -2,10 +2,11 @@
 
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'
 import type { Awaitable, RpcContext } from '../../../../distributed/rpc/stub-types.ts'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { readPublicKey } from '../../../../distributed/trust/signatures/signed-files.ts'
 import type { TlsTrust } from '../../../../distributed/trust/tls/enable.ts'
-import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
+import type { RunningService } from '../../../../node/services/declaration.ts'
 import {
   type KernelBinding,
   kernelAddressOf,
@@ -50,7 +51,7 @@ export interface CentreOptions extends TermLimits, KernelBinding {
   readonly trusted?: readonly string[] | undefined
 }
 
-async function outsideOf(options: CentreOptions, context: ServiceContext): Promise<SocketHost> {
+async function outsideOf(options: CentreOptions, context: ClusterServiceContext): Promise<SocketHost> {
   if (kernelAddressOf(options) === null) return context.host
   const [host, trust] = [await context.machineSockets(), trustOf(context.host.runtime) as TlsTrust | null]
   if (trust !== null)
@@ -67,7 +68,7 @@ export class Centre implements RunningService {
     refused: 0,
     terms: 0,
   }
-  private readonly context: ServiceContext
+  private readonly context: ClusterServiceContext
   /** The versions of the nodes that were refused as too old, by name. */
   private readonly oldNodes: BoundedMap<string, string>
   private readonly server: RpcServer
@@ -75,7 +76,7 @@ export class Centre implements RunningService {
   /** Null without `trust`. */
   private signedRequester: ((call: CommandCall, caller: AuditAsker) => AuditAsker | null) | null = null
 
-  static async start(options: CentreOptions, context: ServiceContext): Promise<Centre> {
+  static async start(options: CentreOptions, context: ClusterServiceContext): Promise<Centre> {
     const own = context.cluster ? null : context.find(ownStore)
     const store = await context.store(
       own === null ? undefined : { store: ['127.0.0.1'], port: own.options.port },

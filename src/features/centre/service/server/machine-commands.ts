@@ -1,6 +1,6 @@
 /** The commands for a node's machine: `centre.console` finds its console, and `centre.power` switches it. */
 import * as v from 'valibot'
-import type { ServiceContext } from '../../../../node/services/declaration.ts'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
@@ -17,7 +17,7 @@ import type { CentreCommand, CentreContext, ConfigPart, KnownNode } from './part
 const nodeRequest = v.object({ node: v.string() })
 const powerRequest = v.object({ node: v.string(), action: v.picklist(POWER_REQUESTS) })
 
-export type MachinesContext = ServiceContext & { readonly runsPower: boolean }
+export type MachinesContext = ClusterServiceContext & { readonly runsPower: boolean }
 
 export class NodeMachines {
   private readonly context: MachinesContext

@@ -6,6 +6,7 @@ import { Arguments } from '../../../../tools/cli/arguments.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 import { inLine } from '../../../shared/cli/remote/node-store.ts'
+import type { ProductStatus } from '../../../shared/product-types.ts'
 import { type KnownJob, knownJobs } from '../../service/mapreduce/job/known-jobs.ts'
 import { cancelJob, isOver } from '../../service/mapreduce/job/submit.ts'
 import { JobPhase } from '../../service/mapreduce/mapreduce-types.ts'
@@ -23,7 +24,7 @@ type Cluster = Omit<FoundCluster, 'cluster'>
 
 /** @returns null if the node is no member of a cluster */
 async function clusterOf(invocation: Invocation): Promise<Cluster | null> {
-  const { services } = await nodeClient(invocation).status()
+  const { services }: ProductStatus = await nodeClient(invocation).status()
   if (services.member === null) return null
   // Drop `--port`: it refers to the service for ordinary jobs.
   const node = new Map([['NODE', invocation.args.required('NODE')]])

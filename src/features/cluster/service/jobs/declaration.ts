@@ -1,7 +1,8 @@
 /** Declares the service `jobs`: a node runs programs for the members of its cluster. */
 
 import * as v from 'valibot'
-import { declareService, onTcp } from '../../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
+import { onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressOrPrefix,
   callersOption,
@@ -65,7 +66,7 @@ const options = v.pipe(
   ),
 )
 
-export const jobs = declareService({
+export const jobs = declareClusterService({
   grants: 'code',
   options,
   required: ['a directory', 'directory: PATH'],

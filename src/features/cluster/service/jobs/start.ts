@@ -1,6 +1,7 @@
 /** Starts the part of a node that runs programs for the members of its cluster. */
 
-import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
+import type { RunningService } from '../../../../node/services/declaration.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
 import { ALL_HOSTS, type Callers } from '../../../../stack/socket/caller-gate.ts'
@@ -22,7 +23,7 @@ export interface JobsConfig {
 }
 
 /** @throws StackError */
-export async function startJobs(config: JobsConfig, context: ServiceContext): Promise<RunningService> {
+export async function startJobs(config: JobsConfig, context: ClusterServiceContext): Promise<RunningService> {
   if (!(context.disk instanceof HostDisk))
     throw new StackError('ERR_NOT_SUPPORTED', 'programs do not run in virtual time', {
       hint: 'run the lab in namespaces or in one process: --mode netns, --mode inproc',

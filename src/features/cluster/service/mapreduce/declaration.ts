@@ -1,7 +1,8 @@
 /** Declares the service `mapreduce`: a node runs tasks of MapReduce jobs. */
 
 import * as v from 'valibot'
-import { declareService, onTcp } from '../../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
+import { onTcp } from '../../../../node/services/declaration.ts'
 import { from, portOption, wholeNumber } from '../../../../node/services/options.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import type { MapReduceConfig } from './start.ts'
@@ -47,7 +48,7 @@ const options = v.pipe(
   ),
 )
 
-export const mapreduce = declareService({
+export const mapreduce = declareClusterService({
   grants: 'code',
   options,
   needs: { member: 'it works for a cluster: add {member: true}' },

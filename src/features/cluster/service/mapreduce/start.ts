@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
+import type { RunningService } from '../../../../node/services/declaration.ts'
 import type { Disk, DiskLock } from '../../../../stack/machine/disk.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
 import type { Callers } from '../../../../stack/socket/caller-gate.ts'
@@ -24,7 +25,7 @@ const PREFIX = 'putnext-mapreduce-'
 
 export async function startMapReduce(
   config: MapReduceConfig,
-  context: ServiceContext,
+  context: ClusterServiceContext,
 ): Promise<RunningService> {
   const { host, disk } = context
   const { options, running } = context.find(membership)!

@@ -3,10 +3,10 @@
 import * as v from 'valibot'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../../../distributed/cluster/limits.ts'
 import { clusterName, locateStore, storeKeys } from '../../../../distributed/serving/cluster-options.ts'
-import { declareService } from '../../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
 import { serviceOptions, wholeNumber } from '../../../../node/services/options.ts'
 
-export const member = declareService({
+export const member = declareClusterService({
   grants: 'answers',
   sharesProcess: true,
   options: serviceOptions('Joins a cluster whose members share work. Write true, or a map of options', {

@@ -3,8 +3,8 @@
 import { Member } from '../../../../distributed/cluster/member.ts'
 import { TTL_HEARTBEATS } from '../../../../distributed/cluster/member-session.ts'
 import type { StoreLocation } from '../../../../distributed/serving/cluster-options.ts'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
-import type { ServiceContext } from '../../../../node/services/declaration.ts'
 
 interface MemberConfig extends StoreLocation {
   readonly cluster: string
@@ -24,7 +24,10 @@ const OUTSIDE_SECONDS = 30
 /** The same before the member has first joined. An upgrade must notice within its watch that a member cannot join. */
 const STARTING_SECONDS = 5
 
-export async function startMember(given: MemberConfig, context: ServiceContext): Promise<RunningMember> {
+export async function startMember(
+  given: MemberConfig,
+  context: ClusterServiceContext,
+): Promise<RunningMember> {
   const { cluster, name = context.name, heartbeatMs } = given
   const { runtime } = context.host
   const store = await context.store(given, 'member.no-store')

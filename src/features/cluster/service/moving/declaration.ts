@@ -1,7 +1,7 @@
 /** Declares the service `programs`: user services that move between nodes. */
 
 import * as v from 'valibot'
-import { declareService } from '../../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
 import { byName, portNumber } from '../../../../node/services/options.ts'
 import { isServiceName } from '../../../naming/service/declaration.ts'
 import type { ProgramConfig, ProgramsConfig } from './start.ts'
@@ -62,7 +62,7 @@ const options = v.pipe(
   ),
 )
 
-export const programs = declareService({
+export const programs = declareClusterService({
   grants: 'data',
   openBecause: "It runs the user's own code, which decides whom it serves",
   options,

@@ -1,6 +1,8 @@
 /** Starts the user services that a node can run. */
+
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { lostLinkCheck } from '../../../../node/links/served-address.ts'
-import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
+import type { RunningService } from '../../../../node/services/declaration.ts'
 import { names as naming } from '../../../naming/service/declaration.ts'
 import { HostedService } from './hosted-service.ts'
 import { ProgramFile } from './program-file.ts'
@@ -16,7 +18,7 @@ export type ProgramsConfig = Readonly<Record<string, ProgramConfig>>
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
 export async function startPrograms(
   programs: ProgramsConfig,
-  { host, find, importFile, forService, network, addresses }: ServiceContext,
+  { host, find, importFile, forService, network, addresses }: ClusterServiceContext,
 ): Promise<RunningService> {
   const { options, running } = find(naming)!
   const context = {

@@ -1,9 +1,10 @@
 /** Declares the service `dns`: a DNS server for services and hosts. */
 
 import * as v from 'valibot'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
 import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS } from '../../../../node/dns/constants.ts'
 import { isDnsName } from '../../../../node/dns/names-text.ts'
-import { declareService, onUdpAndTcp } from '../../../../node/services/declaration.ts'
+import { onUdpAndTcp } from '../../../../node/services/declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../../../../node/services/kernel-options.ts'
 import { ipAddress, portNumber, portOption, wholeNumber } from '../../../../node/services/options.ts'
 import type { DnsConfig } from './start.ts'
@@ -67,7 +68,7 @@ const options = v.pipe(
   ),
 )
 
-export const dns = declareService({
+export const dns = declareClusterService({
   grants: 'answers',
   sharesProcess: true,
   precedesCentre: true,

@@ -1,7 +1,8 @@
 /** The DNS server of a node: for the services that it knows, and its own hosts. */
 
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { DNS_PORT, DNS_TLS_PORT } from '../../../../node/dns/constants.ts'
-import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
+import type { RunningService } from '../../../../node/services/declaration.ts'
 import type { KernelBinding } from '../../../../node/services/kernel-options.ts'
 import { admitsPlainText, trustOf } from '../../../../stack/transport/trust.ts'
 import { names as naming } from '../declaration.ts'
@@ -19,7 +20,7 @@ export interface DnsConfig extends KernelBinding {
 /** @throws StackError `ERR_ADDR_IN_USE` */
 export function startDns(
   config: DnsConfig,
-  { host, announcedAddresses: addresses, find, warn }: ServiceContext,
+  { host, announcedAddresses: addresses, find, warn }: ClusterServiceContext,
 ): RunningService {
   const names = find(naming)?.running.names ?? null
   const { domain, ttl, port, tlsPort = DNS_TLS_PORT } = config

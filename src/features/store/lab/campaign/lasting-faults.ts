@@ -11,15 +11,16 @@ import { impairOf } from '../../../../lab/file/impairments.ts'
 import { ShortestPaths } from '../../../../lab/file/routes/paths.ts'
 import { chance, clockStep, type Fault, lastingCut, lastingDelay } from '../../../../lab/sim/fault-kinds.ts'
 import { hasCable } from '../../../../lab/topology/stacked-links.ts'
-import { type LabEvent, type LabLink, nodeIndex, type Topology } from '../../../../lab/topology/topology.ts'
+import { type LabEvent, type LabLink, nodeIndex } from '../../../../lab/topology/topology.ts'
 import { Prng, seedOf } from '../../../../stack/base/prng.ts'
 import { parseImpairOptions } from '../../../../stack/module/impair/impair-options.ts'
+import type { ProductTopology } from '../../../shared/product-types.ts'
 import { hasOnlyStores, membersOf, roundTripMsMax, storeNodesOf } from './lab-stores.ts'
 
 const DAY_MS = 86_400_000
 
 /** @returns faults without an end. Most come right after `ms`, since the end of a passing fault would undo them */
-export function drawLastingFaults(topology: Topology, seed: number, ms: number): LabEvent[] {
+export function drawLastingFaults(topology: ProductTopology, seed: number, ms: number): LabEvent[] {
   const random = new Prng(seedOf(seed, 'lasting faults'))
   const at = (atMs: number, faults: readonly Fault[]): LabEvent[] => faults.map(one => ({ ...one, atMs }))
   const maxMs = linkDelayMsMax(topology)
@@ -41,7 +42,7 @@ export function drawLastingFaults(topology: Topology, seed: number, ms: number):
 }
 
 /** Finds the cut among a run's faults with which its stores must work. */
-export function bearableCut(topology: Topology, faults: readonly LabEvent[]): LabEvent | undefined {
+export function bearableCut(topology: ProductTopology, faults: readonly LabEvent[]): LabEvent | undefined {
   // A member that has lost data does not vote, so the other two need their link.
   const events = [...(topology.events ?? []), ...faults]
   if (events.some(({ action }) => action === 'rot' || action === 'restore')) return undefined
@@ -52,7 +53,7 @@ export function bearableCut(topology: Topology, faults: readonly LabEvent[]): La
 }
 
 /** Whether packets take the paths with the fewest links, and only a fixed delay holds them up. */
-function isPlain({ nodes, links, routing, routes, events = [] }: Topology): boolean {
+function isPlain({ nodes, links, routing, routes, events = [] }: ProductTopology): boolean {
   const onlyDelays = (link: LabLink): boolean =>
     link.ends.every(({ node }) => Object.keys(impairOf(link, node) ?? {}).every(key => key === 'delay'))
   return (
@@ -65,10 +66,11 @@ function isPlain({ nodes, links, routing, routes, events = [] }: Topology): bool
 }
 
 /** By node index: the number of links on the path from a node. */
-const hopsFrom = (topology: Topology, node: string): Float64Array => new ShortestPaths(topology, node).costs
+const hopsFrom = (topology: ProductTopology, node: string): Float64Array =>
+  new ShortestPaths(topology, node).costs
 
 /** The longest delay that every link may have at once, in ms; 0 if the delays must stay as they are. */
-function linkDelayMsMax(topology: Topology): number {
+function linkDelayMsMax(topology: ProductTopology): number {
   const stores = storeNodesOf(topology)
   if (stores.length === 0 || !isPlain(topology)) return 0
   const hops = Math.max(1, ...stores.map(({ name }) => Math.max(...hopsFrom(topology, name))))
@@ -79,7 +81,7 @@ function linkDelayMsMax(topology: Topology): number {
 }
 
 /** The links that only two members of a larger store use. The others connect both of them to a majority. */
-function spareLinks(topology: Topology): LabLink[] {
+function spareLinks(topology: ProductTopology): LabLink[] {
   const members = membersOf(topology).map(({ name }) => name)
   if (members.length < 3 || !isPlain(topology)) return []
   // A client on one member needs the link to the other, which may lead.

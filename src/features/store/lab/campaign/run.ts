@@ -9,11 +9,11 @@ import { judgeRecovery, type Survivor } from '../../../../distributed/campaign/r
 import type { LabWatch } from '../../../../lab/inproc/lab-watch.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
 import { World } from '../../../../lab/sim/world.ts'
-import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
+import type { LabEvent } from '../../../../lab/topology/topology.ts'
 import type { Features } from '../../../../node/features.ts'
-import type { Node } from '../../../../node/node.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { faultCheckRules } from '../../../../stack/base/verdict-rules.ts'
+import type { ProductNode, ProductTopology } from '../../../shared/product-types.ts'
 import { membersOn } from '../rot.ts'
 import { Clients, TIMEOUT_MS } from './clients.ts'
 import { faultsOfRun } from './faults.ts'
@@ -63,7 +63,7 @@ const CALL_ROUND_TRIPS = 10
 const LEASE_CALLS = 4
 
 /** Whether the other members' disks show that they form a majority, which is needed to repair the corrupted member. */
-function othersHaveStore(topology: Topology, { targets }: LabEvent, world: World): boolean {
+function othersHaveStore(topology: ProductTopology, { targets }: LabEvent, world: World): boolean {
   const others = membersOf(topology).filter(({ name }) => !targets.includes(name))
   return others.every(({ name }) => {
     const members = membersOn(world.machine(name).disk.platter)
@@ -78,7 +78,7 @@ function othersHaveStore(topology: Topology, { targets }: LabEvent, world: World
  */
 export async function runCampaign(
   features: Features,
-  topology: Topology,
+  topology: ProductTopology,
   seed: number,
   options: CampaignOptions = {},
 ): Promise<CampaignResult> {
@@ -95,7 +95,7 @@ export async function runCampaign(
   const clients = new Clients({ recorder, stores, onHistory, timeoutMs, random: new Prng(~seed) })
   const survivors = new Map<string, readonly Survivor[]>()
   // Clients run on the nodes without a store, if there are any.
-  const isClient = ({ config }: Node): boolean =>
+  const isClient = ({ config }: ProductNode): boolean =>
     stores.length > 0 &&
     config.kind !== 'switch' &&
     (config.services.store === null || hasOnlyStores(topology))

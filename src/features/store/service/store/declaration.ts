@@ -1,10 +1,12 @@
 /** Declares the service `store`: keys, leases and transactions, on this node or kept in etcd. */
 
 import * as v from 'valibot'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
 import { RAFT_RULE, STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../../../distributed/store/server/client-limits.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
-import { declareService, onTcp, type ServiceContext } from '../../../../node/services/declaration.ts'
+import { onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressHidesMember,
   addressNeedsKernel,
@@ -144,7 +146,7 @@ const options = v.pipe(
   ),
 )
 
-export const store = declareService({
+export const store = declareClusterService({
   grants: 'data',
   precedesCentre: true,
   workload: 'off-heap',
@@ -180,7 +182,7 @@ export const store = declareService({
 
 async function open(
   given: StoreConfig | EtcdStoreConfig,
-  { host, name, disk, path, address, cluster }: ServiceContext,
+  { host, name, disk, path, address, cluster }: ClusterServiceContext,
 ) {
   if ('url' in given)
     return (await import('../etcd-client/store-server.ts')).EtcdStoreServer.start(host, given)

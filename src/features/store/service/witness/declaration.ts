@@ -1,8 +1,9 @@
 /** Declares the service `witness`: a third vote for other nodes' stores. */
 
 import * as v from 'valibot'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
 import { WITNESS_PORT } from '../../../../distributed/store/device/port.ts'
-import { declareService, onTcp } from '../../../../node/services/declaration.ts'
+import { onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressNeedsKernel,
   type KernelBinding,
@@ -44,7 +45,7 @@ const options = v.pipe(
   ),
 )
 
-export const witness = declareService({
+export const witness = declareClusterService({
   grants: 'control',
   precedesCentre: true,
   options,

@@ -12,6 +12,7 @@ import { timeText } from '../../../../stack/base/text/timestamp.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
+import type { ProductStatus } from '../../../shared/product-types.ts'
 import type { JoinCode } from '../../service/authority/issuer.ts'
 import type { AuthorityListing } from '../../service/authority/service.ts'
 import { namesText, type UnconfirmedNode } from '../../service/authority/uptake.ts'
@@ -20,7 +21,7 @@ async function authorityClient(invocation: Invocation): Promise<ControlClient> {
   const named = invocation.args.string('node')
   if (named !== undefined) return nodeClient(invocation, named)
   const names = knownNodes(invocation.host.env)
-  const states = await Promise.all(
+  const states: (ProductStatus | null)[] = await Promise.all(
     names.map(name =>
       nodeClient(invocation, name)
         .status()

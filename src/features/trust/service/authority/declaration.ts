@@ -1,7 +1,8 @@
 /** Declares the service `authority`: an ACME server that certifies nodes and hosts. */
 
 import * as v from 'valibot'
-import { declareService, onTcp } from '../../../../node/services/declaration.ts'
+import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
+import { onTcp } from '../../../../node/services/declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../../../../node/services/kernel-options.ts'
 import { directoryOption, ipAddress, portOption, timeOption } from '../../../../node/services/options.ts'
 import { isNamePattern } from './policy.ts'
@@ -60,7 +61,7 @@ const options = v.pipe(
   ),
 )
 
-export const authority = declareService({
+export const authority = declareClusterService({
   grants: 'control',
   openBecause: 'It gives a certificate only for a join code, a password or a valid certificate',
   precedesCentre: true,

@@ -4,11 +4,11 @@
  */
 import { createHash } from 'node:crypto'
 import * as v from 'valibot'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { PeopleChangeKind, type UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
 import { certificatesPem } from '../../../../distributed/trust/certificates/certificate.ts'
 import { IDENTITY_NAME } from '../../../../distributed/trust/certificates/issue.ts'
 import { parseRequest } from '../../../../distributed/trust/certificates/request.ts'
-import type { ServiceContext } from '../../../../node/services/declaration.ts'
 import type { WebReply, WebRequest } from '../../../../node/services/http1/server.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { parseJson } from '../../../../stack/base/text/json.ts'
@@ -71,7 +71,7 @@ export class Logins {
   private isWarned = false
 
   /** @param save - makes the issuer's changes durable, and their entries in the audit log */
-  constructor(context: ServiceContext, issuer: Issuer, save: () => Promise<void>) {
+  constructor(context: ClusterServiceContext, issuer: Issuer, save: () => Promise<void>) {
     this.runtime = context.host.runtime
     this.issuer = issuer
     this.save = save

@@ -4,6 +4,7 @@
  * gets status 413.
  */
 
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { holderFiles, readAuthority } from '../../../../distributed/trust/certificates/authority-files.ts'
 import {
   type Certificate,
@@ -14,7 +15,6 @@ import { trustedPath, validityError } from '../../../../distributed/trust/certif
 import { readKeyHolder } from '../../../../distributed/trust/certificates/files.ts'
 import { DAY_MS, type KeyHolder } from '../../../../distributed/trust/certificates/issue.ts'
 import { TlsTrust } from '../../../../distributed/trust/tls/enable.ts'
-import type { ServiceContext } from '../../../../node/services/declaration.ts'
 import {
   textReply,
   type WebHandler,
@@ -71,7 +71,7 @@ export class AuthorityService {
   /** Called after each revocation, so that the authority's own node applies it at once. */
   onRevoked: (() => void) | null = null
   private readonly config: AuthorityConfig
-  private readonly context: ServiceContext
+  private readonly context: ClusterServiceContext
   private readonly file: RecordsFile
   private readonly issuer: Issuer
   private readonly web: WebServer
@@ -90,7 +90,7 @@ export class AuthorityService {
 
   private constructor(
     config: AuthorityConfig,
-    context: ServiceContext,
+    context: ClusterServiceContext,
     file: RecordsFile,
     outside: SocketHost,
   ) {
@@ -159,7 +159,7 @@ export class AuthorityService {
   }
 
   /** @throws StackError `ERR_BAD_CONFIG`, or the error of a file or of the port */
-  static async start(config: AuthorityConfig, context: ServiceContext): Promise<AuthorityService> {
+  static async start(config: AuthorityConfig, context: ClusterServiceContext): Promise<AuthorityService> {
     // Before the directory is made, so that a mistyped one is reported.
     ownTrust(context)
     readSigner(config, context)
@@ -426,7 +426,7 @@ export class AuthorityService {
   }
 }
 
-function ownTrust({ host, name }: ServiceContext): TlsTrust {
+function ownTrust({ host, name }: ClusterServiceContext): TlsTrust {
   const trust = trustOf(host.runtime)
   if (trust instanceof TlsTrust) return trust
   throw new StackError(
@@ -438,7 +438,10 @@ function ownTrust({ host, name }: ServiceContext): TlsTrust {
   )
 }
 
-function readSigner({ directory, certificate, key }: AuthorityConfig, { path }: ServiceContext): KeyHolder {
+function readSigner(
+  { directory, certificate, key }: AuthorityConfig,
+  { path }: ClusterServiceContext,
+): KeyHolder {
   if (certificate === undefined && key === undefined) return readAuthority(path(directory)).authority
   const usual = holderFiles(directory, 'authority')
   const label = (source: string): string => (isPem(source) ? source : path(source))

@@ -1,6 +1,7 @@
 /** A service's access to users: those in its node's own store, or else in the cluster's. */
 
 import { NO_CLUSTER, type StoreLocation } from '../../../../distributed/serving/cluster-options.ts'
+import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import type { StoreApi } from '../../../../distributed/store/client/client.ts'
 import { lazyStore, noStore, storeAt } from '../../../../distributed/store/client/lazy-store.ts'
 import { maybeDone } from '../../../../distributed/store/client/unanswered.ts'
@@ -9,7 +10,6 @@ import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { PeopleChange, UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
 import { StoreService } from '../../../../distributed/store/server/service.ts'
-import type { ServiceContext } from '../../../../node/services/declaration.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
@@ -19,12 +19,12 @@ import { store } from '../../../store/service/store/declaration.ts'
 const STORE_MS = 5_000
 
 export class UserSource {
-  private readonly context: ServiceContext
+  private readonly context: ClusterServiceContext
   private api: StoreApi | null = null
   /** The query in flight. Later callers wait for it to end, so queries to an absent store do not pile up. */
   private asking: Promise<unknown> | null = null
 
-  constructor(context: ServiceContext) {
+  constructor(context: ClusterServiceContext) {
     this.context = context
   }
 
