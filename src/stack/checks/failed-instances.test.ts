@@ -66,7 +66,7 @@ it('keeps a failure in the verdict after the module is replaced, and adds a faul
   replaceWith({ ...fixed, close })
   expect(test.runtime.failures.list()).toEqual([])
   const found = (count: number, reason: string) => {
-    const text = new RegExp(`^of the module wall on link at /.*fallen.test.ts:\\d+: ${reason}$`)
+    const text = new RegExp(`^of the module wall on link at /.*failed-instances.test.ts:\\d+: ${reason}$`)
     return [{ kind: 'code', place: 'link/wall', count, text: expect.stringMatching(text) }]
   }
   expect(test.runtime.deviations.read().deviations).toMatchObject(found(1, 'a bug'))
@@ -89,7 +89,7 @@ it.each<[FaultPolicy | undefined, FaultPolicy | undefined, number]>([
       module: 'wall',
       stream: 'link',
       reason: 'a bug',
-      place: expect.stringMatching(/fallen\.test\.ts:\d+$/),
+      place: expect.stringMatching(/failed-instances\.test\.ts:\d+$/),
       isStopped: count === 0,
       count: 1,
     },
