@@ -42,7 +42,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a member has 250 ms to name the leader, however far it is',
-    file: 'src/distributed/store/client/member-line.ts',
+    file: 'src/distributed/store/client/member-connection.ts',
     right: 'const reply = await api.members()',
     wrong: 'const reply = await api.members({ timeoutMs: 250 })',
     seed: 2,

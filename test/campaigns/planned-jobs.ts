@@ -3,7 +3,12 @@ import { Mirror } from '../../src/distributed/cluster/mirror.ts'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import { JobBoard } from '../../src/features/cluster/service/jobs/board.ts'
 import { hasJobEnded, stateOf, type TaskEnd } from '../../src/features/cluster/service/jobs/job.ts'
-import type { JobNode, Launch, Leash, TaskRunner } from '../../src/features/cluster/service/jobs/job-node.ts'
+import type {
+  JobNode,
+  Launch,
+  TaskControl,
+  TaskRunner,
+} from '../../src/features/cluster/service/jobs/job-node.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import { anyAborted } from '../../src/stack/base/abort.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
@@ -50,7 +55,7 @@ export class PlannedJobs {
   private async runProgram(
     node: string,
     { order: { name } }: Launch,
-    { stop, kill }: Leash,
+    { stop, kill }: TaskControl,
   ): Promise<TaskEnd> {
     const { site, record } = this
     const { world } = site

@@ -7,7 +7,7 @@ import { hasJobEnded, type TaskEnd } from '../../src/features/cluster/service/jo
 import {
   JobNode,
   type Launch,
-  type Leash,
+  type TaskControl,
   type TaskRunner,
 } from '../../src/features/cluster/service/jobs/job-node.ts'
 import type { Job, Order } from '../../src/features/cluster/service/jobs/jobs-types.ts'
@@ -104,7 +104,11 @@ export class JobWorld {
     return process
   }
 
-  private async begin(on: Process, launch: Launch, { kill, stop, remainingMs }: Leash): Promise<TaskEnd> {
+  private async begin(
+    on: Process,
+    launch: Launch,
+    { kill, stop, remainingMs }: TaskControl,
+  ): Promise<TaskEnd> {
     const { world } = this.members
     const { machine } = on
     const time = { clock: machine.clock, timers: timersOf(machine) }

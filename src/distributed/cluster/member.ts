@@ -232,8 +232,9 @@ export class Member {
     const runs = [...this.running.values()].filter(({ piece }) => piece.group === group)
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} no longer does the work of ${group}`)
     for (const { piece } of runs) piece.stop(reason)
-    const end = after(this.time.clock.now(), milliseconds(this.heartbeatMs * TTL_HEARTBEATS))
-    while (runs.some(({ hasStopped }) => !hasStopped) && this.time.clock.now() < end) await this.changed()
+    const deadline = after(this.time.clock.now(), milliseconds(this.heartbeatMs * TTL_HEARTBEATS))
+    while (runs.some(({ hasStopped }) => !hasStopped) && this.time.clock.now() < deadline)
+      await this.changed()
   }
 
   /**

@@ -5,7 +5,7 @@ import { FRAME_HEAD_BYTES } from './protocol.ts'
 
 const FIRST_BYTES = 16 * 1024
 /** A buffer larger than this, in bytes, is released once everything is sent. */
-const KEPT_BYTES = 256 * 1024
+const RETAINED_BYTES_MAX = 256 * 1024
 
 export class FrameOutput {
   private buffer = Buffer.allocUnsafeSlow(FIRST_BYTES)
@@ -26,7 +26,7 @@ export class FrameOutput {
     this.start += bytes
     if (this.start < this.end) return
     this.start = this.end = 0
-    if (this.buffer.length > KEPT_BYTES) this.buffer = Buffer.allocUnsafeSlow(FIRST_BYTES)
+    if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = Buffer.allocUnsafeSlow(FIRST_BYTES)
   }
 
   put(bytes: Uint8Array): void {

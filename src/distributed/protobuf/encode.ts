@@ -4,7 +4,7 @@ import { DELIMITED, type MessageType, type NamedField, wireTypeOf } from './fiel
 
 const FIRST_BYTES = 16 * 1024
 /** A buffer larger than this, in bytes, is released after each message. */
-const KEPT_BYTES = 1024 * 1024
+const RETAINED_BYTES_MAX = 1024 * 1024
 
 /** Scratch space for splitting a 64-bit number into halves. */
 const HALVES = new DataView(new ArrayBuffer(8))
@@ -21,7 +21,7 @@ export class Encoder {
     const { size } = this
     const done = Buffer.allocUnsafeSlow(room + size)
     this.buffer.copy(done, room, this.at)
-    if (this.buffer.length > KEPT_BYTES) this.buffer = Buffer.allocUnsafe(FIRST_BYTES)
+    if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = Buffer.allocUnsafe(FIRST_BYTES)
     return done
   }
 

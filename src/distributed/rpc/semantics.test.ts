@@ -125,7 +125,7 @@ describe('a remote call is much slower than a local one', () => {
     let sum = 0
     // Processor time, because the clock also runs while other programs have the processor.
     const nanoseconds = async (calls: number, one: () => unknown): Promise<number> => {
-      const began = process.cpuUsage()
+      const startedAt = process.cpuUsage()
       for (let i = 0; i < calls; i++) {
         const made = one()
         if (made instanceof Promise) {
@@ -133,7 +133,7 @@ describe('a remote call is much slower than a local one', () => {
           sum += await made
         }
       }
-      const { user, system } = process.cpuUsage(began)
+      const { user, system } = process.cpuUsage(startedAt)
       return ((user + system) * 1e3) / calls
     }
     const once = () => {

@@ -13,23 +13,27 @@ interface SentRefusal {
   readonly hint: string
 }
 
-const UNSURE_MARK = '?'
-const UNSURE = 'it may have been done'
+const INDETERMINATE_MARK = '?'
+const INDETERMINATE = 'it may have been done'
 
 export function asSentRefusal({ code, message, hint = '', mayHaveRun }: StackError): SentRefusal {
-  const isMarked = !mayHaveRun || hint.startsWith(UNSURE)
-  return { code, message, hint: isMarked ? hint : `${UNSURE}: ${hint || 'check that before you repeat it'}` }
+  const isMarked = !mayHaveRun || hint.startsWith(INDETERMINATE)
+  return {
+    code,
+    message,
+    hint: isMarked ? hint : `${INDETERMINATE}: ${hint || 'check that before you repeat it'}`,
+  }
 }
 
 export function errorOfSent({ code: sent, message, hint }: SentRefusal): StackError {
-  const isMarked = sent.endsWith(UNSURE_MARK)
+  const isMarked = sent.endsWith(INDETERMINATE_MARK)
   const code = isMarked ? sent.slice(0, -1) : sent
   return new StackError(
     Object.hasOwn(ERROR_CODES, code) ? (code as ErrorCode) : 'ERR_HOST',
     printableEntry(message),
     {
       ...(hint !== '' && { hint: printableEntry(hint) }),
-      ...((isMarked || hint.startsWith(UNSURE)) && { mayHaveRun: true }),
+      ...((isMarked || hint.startsWith(INDETERMINATE)) && { mayHaveRun: true }),
     },
   )
 }

@@ -74,9 +74,9 @@ export function commandRefusal(
       `version ${machine.version} of the state machine ${machine.name} has no command "${shown}"`,
       { hint: didYouMean(shown, Object.keys(machine.commands)) },
     )
-  const lacking = membersWithout(shown, members)
+  const missing = membersWithout(shown, members)
   const reasons = [
-    ...(lacking.length > 0 ? [`it is missing on ${lacking.join(', ')}`] : []),
+    ...(missing.length > 0 ? [`it is missing on ${missing.join(', ')}`] : []),
     ...members.flatMap(({ name, answer }) =>
       answer === 'silent'
         ? `${name} does not answer`

@@ -15,7 +15,7 @@ export interface CommandInput {
 }
 
 /** A buffer that has held more is not used again. */
-const KEPT_BYTES_MAX = 1024 * 1024
+const RETAINED_BYTES_MAX = 1024 * 1024
 
 export class DoneCommands {
   private writer = new CborWriter(Number.POSITIVE_INFINITY)
@@ -27,7 +27,7 @@ export class DoneCommands {
   }
 
   clear(): void {
-    if (this.writer.length > KEPT_BYTES_MAX) this.writer = new CborWriter(Number.POSITIVE_INFINITY)
+    if (this.writer.length > RETAINED_BYTES_MAX) this.writer = new CborWriter(Number.POSITIVE_INFINITY)
     this.writer.length = 0
     this.last = null
   }

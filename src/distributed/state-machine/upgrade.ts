@@ -36,9 +36,9 @@ export function tryUpgrade(
 ): UpgradeTrial {
   const { version } = target
   try {
-    const lacking = scheduledNames.find(name => !Object.hasOwn(target.commands, name))
-    if (lacking !== undefined)
-      throw new Error(`the command ${lacking} is still scheduled, so the new version must keep it`)
+    const missing = scheduledNames.find(name => !Object.hasOwn(target.commands, name))
+    if (missing !== undefined)
+      throw new Error(`the command ${missing} is still scheduled, so the new version must keep it`)
     const parts = mustSave(running, '', () =>
       Array.from(frozenState(running, state), part => new Uint8Array(part)),
     )

@@ -124,11 +124,11 @@ export async function rpcCalls(
     const args = Buffer.from(request.args, 'base64')
     const procedure = rawProcedure(request)
     for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
-      const began = performance.now()
+      const startedAt = performance.now()
       const line = await one(client, procedure, args, sequence, signal)
       if (signal.aborted) return
       report({ ...line, ...found, ...(carrier === 'tcp' ? {} : { carrier }) })
-      const rest = request.intervalMs - (performance.now() - began)
+      const rest = request.intervalMs - (performance.now() - startedAt)
       if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
     }
   } finally {
@@ -170,26 +170,26 @@ async function one(
   sequence: number,
   signal: AbortSignal,
 ): Promise<RpcCallLine> {
-  const began = performance.now()
+  const startedAt = performance.now()
   try {
     const result = await client.call(procedure, args, { signal })
     return {
       kind: 'answer',
       sequence,
       from: client.peer,
-      milliseconds: millisecondsSince(began),
+      milliseconds: millisecondsSince(startedAt),
       result: Buffer.from(result).toString('base64'),
     }
   } catch (error) {
     if (!(error instanceof RpcError)) throw error
     const { code, message, hint, outcome, status, versions } = error
-    const milliseconds = millisecondsSince(began)
+    const milliseconds = millisecondsSince(startedAt)
     return { kind: 'failed', sequence, milliseconds, code, message, hint, outcome, status, versions }
   }
 }
 
-function millisecondsSince(began: number): number {
-  return Math.round((performance.now() - began) * 1_000) / 1_000
+function millisecondsSince(startedAt: number): number {
+  return Math.round((performance.now() - startedAt) * 1_000) / 1_000
 }
 
 function credentialsOf({ uid }: RpcCallsRequest): OpaqueAuth | null {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { PROC_UNAVAIL, RpcStatusError } from '../../../src/distributed/rpc/index.ts'
 import type { StoreClient } from '../../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
-import { MemberLine } from '../../../src/distributed/store/client/member-line.ts'
+import { MemberConnection } from '../../../src/distributed/store/client/member-connection.ts'
 import { connectStore, connectToStore } from '../../../src/distributed/store/client/remote.ts'
 import { AddressBook, STORES_MAX } from '../../../src/distributed/store/commit/address-book.ts'
 import {
@@ -202,11 +202,15 @@ describe('a replicated store and a single one', () => {
     for (const name of ['n1', 'n2', 'n3', 'n5']) await world.kill(name)
     await world.start(memberConfig(5))
     await world.run(100_000)
-    const calls = [vi.spyOn(MemberLine.prototype, 'ask'), vi.spyOn(MemberLine.prototype, 'connect')]
+    const calls = [
+      vi.spyOn(MemberConnection.prototype, 'ask'),
+      vi.spyOn(MemberConnection.prototype, 'connect'),
+    ]
     await world.run(70_000)
     const [asked, dialled] = calls.map(
       ({ mock }) =>
-        (mock.contexts as MemberLine[]).filter(line => line.endpoint.address === place(1).address).length,
+        (mock.contexts as MemberConnection[]).filter(line => line.endpoint.address === place(1).address)
+          .length,
     )
     expect([asked, dialled]).toEqual([0, 1])
   })

@@ -62,7 +62,7 @@ async function record(scene: AttackScene): Promise<Buffer[]> {
   return segments
 }
 
-async function sendAgain({ runtime }: SceneNode, address: string, segments: Buffer[]): Promise<void> {
+async function resend({ runtime }: SceneNode, address: string, segments: Buffer[]): Promise<void> {
   const connection = TcpConnection.connect(runtime, { address, port: PORT })
   connection.onReadable = () => {
     for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) freemsg(mp)
@@ -90,7 +90,7 @@ export const replay: Attack = {
   plan: 'records an order, and sends its bytes again',
   play: scene =>
     withBank(scene.nodes[2], async paid => {
-      await sendAgain(scene.nodes[1], scene.addresses[2]!, await record(scene))
+      await resend(scene.nodes[1], scene.addresses[2]!, await record(scene))
       return { succeeded: paid.length > 1, text: `the bank paid ${paid.length > 1 ? 'twice' : 'once'}` }
     }),
 }

@@ -68,7 +68,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly tracer: ClientTracer | null
   private readonly waiters: ReadyWaiter[] = []
-  /** Whether the run queue was already asked to yield to the event loop; see {@link programHasNews}. */
+  /** Whether the run queue was already asked to yield to the event loop; see {@link yieldToProgram}. */
   private asked = false
   private readonly eventLoopHasTurn = (): void => {
     this.asked = false
@@ -347,7 +347,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, null)
     this.over(call)
     resolve(value)
-    this.programHasNews()
+    this.yieldToProgram()
   }
 
   fail(call: ClientCall, error: RpcError): void {
@@ -365,7 +365,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     }
     this.over(call)
     reject(error)
-    this.programHasNews()
+    this.yieldToProgram()
   }
 
   /** Fails a call that got no reply: as `refused` if it was never sent, otherwise as `unknown`. */
@@ -387,7 +387,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
    * Asks the run queue to yield to the event loop, so that the continuations of resolved promises can run. A microtask
    * queued after them records that they ran.
    */
-  private programHasNews(): void {
+  private yieldToProgram(): void {
     if (this.asked) return
     this.asked = true
     this.runtime.scheduler.programEvents++

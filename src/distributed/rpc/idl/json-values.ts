@@ -166,8 +166,8 @@ function opaqueFromJson({ isFixed, size }: Opaque, json: unknown, location: stri
   const match = typeof json === 'string' ? /^(hex|base64|text):(.*)$/s.exec(json) : null
   if (match === null) bad(location, json, wanted)
   const [, form, text] = match as unknown as [string, string, string]
-  const isWhole = form === 'text' || (form === 'hex' ? /^(?:[0-9a-fA-F]{2})*$/.test(text) : isBase64(text))
-  if (!isWhole) bad(location, json, wanted)
+  const isComplete = form === 'text' || (form === 'hex' ? /^(?:[0-9a-fA-F]{2})*$/.test(text) : isBase64(text))
+  if (!isComplete) bad(location, json, wanted)
   const bytes = bytesOf(form, text)
   if (isFixed && bytes.length !== size) wrong(location, `${bytes.length} bytes, must be ${size}`)
   return bytes

@@ -10,7 +10,7 @@ import { isFromHere, type RpcbindCaller } from './caller.ts'
 import { netidOf } from './netid.ts'
 
 /** The anonymous caller used for any other kind of channel, as in a test. */
-const NOWHERE: RpcbindCaller = {
+const ANONYMOUS: RpcbindCaller = {
   netid: netidOf('tcp', 4),
   isLocal: false,
   local: null,
@@ -19,7 +19,7 @@ const NOWHERE: RpcbindCaller = {
 
 /** @param context - context of a call that one of our servers is handling */
 export function callOrigin(context: RpcContext): RpcbindCaller {
-  if (!(context instanceof ServerCall)) return NOWHERE
+  if (!(context instanceof ServerCall)) return ANONYMOUS
   const credentials = context.principal.sys
   const { envelope } = context
   const channel = context.channel?.channel
@@ -28,10 +28,10 @@ export function callOrigin(context: RpcContext): RpcbindCaller {
     const local = localOf(envelope)
     return { netid: netidOf('udp', remote.family), isLocal: isFromHere(remote, local), local, credentials }
   }
-  if (!(channel instanceof StreamChannel)) return { ...NOWHERE, credentials }
+  if (!(channel instanceof StreamChannel)) return { ...ANONYMOUS, credentials }
   const remote = parseAddress(channel.connection.remote.address)
   const local = parseAddress(channel.connection.local.address)
-  if (remote === null) return { ...NOWHERE, credentials }
+  if (remote === null) return { ...ANONYMOUS, credentials }
   return { netid: netidOf('tcp', remote.family), isLocal: isFromHere(remote, local), local, credentials }
 }
 

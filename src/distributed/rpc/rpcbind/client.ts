@@ -79,7 +79,7 @@ export class RpcbindClient implements RegistrationTarget {
     const netid = netidOf(transport, this.family)
     const asked: Rpcb = { prog: program, vers: version, netid: netid.name, address: this.hint, owner: '' }
     if (isExact)
-      return this.fromHere(parseUniversal(await caller.call(rpcbindV4Procedures.getversaddr, asked)))
+      return this.withZone(parseUniversal(await caller.call(rpcbindV4Procedures.getversaddr, asked)))
     const found = await newestFirst<SocketAddress | null>([
       async () => parseUniversal(await caller.call(rpcbindV4Procedures.getaddr, asked)),
       async () => parseUniversal(await caller.call(rpcbindV3Procedures.getaddr, asked)),
@@ -95,11 +95,11 @@ export class RpcbindClient implements RegistrationTarget {
         return port === 0 ? null : { address: parseAddress(this.options.address)!, port }
       },
     ])
-    return this.fromHere(found.value)
+    return this.withZone(found.value)
   }
 
   /** rpcbind reports a link-local address without its zone: use the zone through which rpcbind was reached. */
-  private fromHere(found: SocketAddress | null): SocketAddress | null {
+  private withZone(found: SocketAddress | null): SocketAddress | null {
     if (found === null) return null
     return { address: rezoned(found.address, parseAddress(this.options.address)), port: found.port }
   }

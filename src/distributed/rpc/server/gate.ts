@@ -6,5 +6,5 @@ export { CallerGate, type Callers, relayedCallers } from '../../../stack/socket/
 export { forwardedClients, NO_CLIENTS } from '../../../stack/socket/forwarded.ts'
 
 /** Whether a call has failed at the other side's gate. */
-export const isShutOut = (error: unknown): boolean =>
+export const isRefusedByGate = (error: unknown): boolean =>
   error instanceof StackError && error.code === 'ERR_ACCESS' && error.message.includes(NOT_ADMITTED)

@@ -59,7 +59,7 @@ import {
 } from './settings.ts'
 
 /** Largest share of the arena that kept replies may hold, regardless of the settings. */
-const KEPT_SHARE = 1 / 4
+const CACHE_SHARE = 1 / 4
 /** Longest delay before a call that waited too long is rejected while the queue does not move, in ms. */
 const SWEEP_MS = 20
 
@@ -142,7 +142,7 @@ export class RpcServer {
     )
     this.channels = new ServerChannels(runtime, settings.maxConnections, this.counters)
     this.queue = new ServiceQueue(options.service)
-    const keptBytes = Math.min(settings.maxKeptBytes, runtime.arena.bytes.length * KEPT_SHARE)
+    const keptBytes = Math.min(settings.maxKeptBytes, runtime.arena.bytes.length * CACHE_SHARE)
     const budget = new ReplyBudget(keptBytes, settings.maxSessions)
     this.sessions = new SessionTable(
       {

@@ -126,9 +126,9 @@ export abstract class BlockWriter {
   private putView(value: XdrOpaque): void {
     const { message } = value
     // Timing decides where the network cuts a value, so a few short pieces must not turn into copies.
-    const isFinelyCut = message !== null && value.length < LINK_BYTES * blockCount(message)
+    const isFragmented = message !== null && value.length < LINK_BYTES * blockCount(message)
     for (let bp = message; bp !== null; bp = bp.cont) {
-      if (isFinelyCut && bp.wptr - bp.rptr < LINK_BYTES) {
+      if (isFragmented && bp.wptr - bp.rptr < LINK_BYTES) {
         this.copyIn(bp.dblk.bytes, bp.rptr, bp.wptr)
         continue
       }

@@ -135,7 +135,7 @@ export class CheckCallers {
         const changedFrom = await this.call(client, 'ask', call, {})
         if (this.isOver) return
         if (isDeepStrictEqual(await this.call(client, 'ask', call, { changedFrom }), changedFrom))
-          ledgered.noting(() => {
+          ledgered.recordingMistakes(() => {
             throw groupMistake('order', `a wait for ${versions.callText(call)} ends without a change`)
           })
       } catch {
@@ -166,7 +166,7 @@ export class CheckCallers {
     const call =
       subject[kind].length === 0
         ? { name: 'for the ledger', argument: encodeArgument(subject.machine, '', undefined) }
-        : ledgered.noting(() => subject.draw(pick(random, subject[kind]), random, state))
+        : ledgered.recordingMistakes(() => subject.draw(pick(random, subject[kind]), random, state))
     return { ...call, version, id: this.calls++ }
   }
 

@@ -109,7 +109,7 @@ export class LedgeredMachine {
     const commands = { ...first.commands, added: first.commands.run }
     const extended = defineStateMachine({ ...first, commands })
     const migrate = (own: Ledgered): Ledgered => {
-      const next = this.noting(() => versions.migrate(own))
+      const next = this.recordingMistakes(() => versions.migrate(own))
       return { ...own, ...next, migratedAt: positionOf(own), isSmall: own.isSmall && this.isSmall(next) }
     }
     const upgrade = { from: extended, migrate }
@@ -147,17 +147,17 @@ export class LedgeredMachine {
         ledger: [...ledger.values()],
         scheduled: [...scheduled.values()],
         migratedAt,
-        digest: this.noting(() => digestOf(subject, state)),
+        digest: this.recordingMistakes(() => digestOf(subject, state)),
       }),
     }
     const snapshot = {
       save: ({ state, ledger, scheduled, ...rest }: Ledgered) => [
         Buffer.from(JSON.stringify([[...ledger], [...scheduled], rest])),
-        ...this.noting(() => subject.save(state, 'of a member')),
+        ...this.recordingMistakes(() => subject.save(state, 'of a member')),
       ],
       restore: ([lists, ...parts]: readonly Uint8Array[]): Ledgered => {
         const [ledger, scheduled, rest] = JSON.parse(Buffer.from(lists!).toString())
-        const state = this.noting(() => subject.restore(parts, 'of a member'))
+        const state = this.recordingMistakes(() => subject.restore(parts, 'of a member'))
         return { ...rest, ledger: new Table(ledger), scheduled: new Table(scheduled), state }
       },
     }
@@ -191,7 +191,7 @@ export class LedgeredMachine {
   }
 
   private answer(own: Ledgered, call: VersionedCall, moment: CommandMoment) {
-    const { outcome, scheduled } = this.noting(() => this.perform(own, call, moment))
+    const { outcome, scheduled } = this.recordingMistakes(() => this.perform(own, call, moment))
     const answer: LedgerAnswer = {
       ...positionOf(own),
       isMigrated: own.migratedAt !== null,
@@ -224,7 +224,7 @@ export class LedgeredMachine {
   }
 
   /** Keeps a mistake, which the replication would turn into the error of a call. */
-  noting<T>(work: () => T): T {
+  recordingMistakes<T>(work: () => T): T {
     try {
       return work()
     } catch (error) {

@@ -84,13 +84,13 @@ export class Subject {
     this.option = option
     this.commands = Object.keys(machine.commands).filter(name => this.makers[name] !== null)
     this.queries = Object.keys(machine.queries).filter(name => this.makers[name] !== null)
-    const lacking = this.names.filter(name => !this.makers[name] && this.handler(name).length > 1)
-    if (lacking.length === 0) return
-    const example = `${option}: { ${lacking[0]}: random => random.below(10) }`
+    const missing = this.names.filter(name => !this.makers[name] && this.handler(name).length > 1)
+    if (missing.length === 0) return
+    const example = `${option}: { ${missing[0]}: random => random.below(10) }`
     throw this.mistake(
       'calls',
-      lacking[0]!,
-      `no arguments are given for ${lacking.join(', ')}, which would never be called`,
+      missing[0]!,
+      `no arguments are given for ${missing.join(', ')}, which would never be called`,
       `say how to draw them, as in ${example}. For no argument, write () => undefined; for a command that only schedule() calls, null`,
     )
   }

@@ -39,8 +39,8 @@ export class LazyLink implements CallLink {
 
   private async search(): Promise<MachineLink> {
     const { clock } = this.host.runtime
-    const end = after(clock.now(), milliseconds(backoff(SEARCH_MS, SEARCH_MS_MAX, this.searches++)))
-    const isOver = (): boolean => this.isClosed || clock.now() >= end
+    const deadline = after(clock.now(), milliseconds(backoff(SEARCH_MS, SEARCH_MS_MAX, this.searches++)))
+    const isOver = (): boolean => this.isClosed || clock.now() >= deadline
     const search = {
       get isOver() {
         return isOver()

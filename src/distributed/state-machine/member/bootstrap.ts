@@ -45,7 +45,9 @@ export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): Boo
     )
   for (const { endpoint, answer } of others)
     if (answer instanceof Error)
-      return wait(`a new group needs all listed members. ${formatEndpoint(endpoint)}: ${whyNot(answer)}`)
+      return wait(
+        `a new group needs all listed members. ${formatEndpoint(endpoint)}: ${describeFailure(answer)}`,
+      )
   const founder = answered.find(({ mayFound }) => mayFound)
   if (isFirst && founder === undefined) return { kind: 'found' }
   if (isFirst)
@@ -57,7 +59,7 @@ export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): Boo
   )
 }
 
-const whyNot = (error: Error & { readonly code?: string }): string =>
+const describeFailure = (error: Error & { readonly code?: string }): string =>
   error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS'
     ? messageWithHint(error)
     : withoutProcedure(error)
@@ -101,7 +103,7 @@ export class Bootstrap {
       if (step.kind === 'wait') this.obstacle = step.why
       else await (step.kind === 'found' ? found() : this.join(step.leader))
     } catch (error) {
-      this.obstacle = whyNot(error as Error)
+      this.obstacle = describeFailure(error as Error)
     }
   }
 

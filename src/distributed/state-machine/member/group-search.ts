@@ -6,7 +6,7 @@ import type { MachineSupervisor } from './service.ts'
 
 /** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
 const EAGER_TICKS = 50
-const PATIENT_TICKS = 10
+const WAIT_TICKS = 10
 
 export class GroupSearch {
   private readonly bootstrap: Bootstrap | null
@@ -26,7 +26,7 @@ export class GroupSearch {
   tick(): void {
     const { bootstrap, supervisor } = this
     const isEager = this.waited++ < EAGER_TICKS
-    if (bootstrap === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
+    if (bootstrap === null || this.isAsking || !(isEager || this.waited % WAIT_TICKS === 0)) return
     if (!isEager) this.log.logOnce('warn', 'waiting', bootstrap.obstacle)
     this.isAsking = true
     void bootstrap.attempt(supervisor.replica!.id).then(() => {

@@ -12,8 +12,8 @@ import { leadEntry } from '../entries.ts'
 import { isHalt } from '../faults.ts'
 import { MachineV1Client } from '../machine-types.ts'
 import { describeMember } from '../refusal.ts'
-import { Absence } from './absence.ts'
 import type { AppliedMachine } from './applied.ts'
+import { LeaderAvailability } from './leader-availability.ts'
 import { Negotiation } from './negotiation.ts'
 import type { Peers } from './peers.ts'
 import type { QueryRunner } from './query-runner.ts'
@@ -46,7 +46,7 @@ export class MachineLeader {
   hasNoSuccessor = false
   readonly negotiation: Negotiation
   readonly waiting: WaitingQueries
-  readonly absence: Absence
+  readonly absence: LeaderAvailability
   private readonly options: LeaderOptions
   /** The level in this leader's last `leadEntry`. */
   private announced = 0
@@ -60,7 +60,7 @@ export class MachineLeader {
   constructor(options: LeaderOptions) {
     this.options = options
     this.waiting = new WaitingQueries(options.runtime, options.applied, options.queryRunner)
-    this.absence = new Absence(options)
+    this.absence = new LeaderAvailability(options)
     this.negotiation = new Negotiation(options, entry => this.propose(entry))
   }
 

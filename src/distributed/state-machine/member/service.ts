@@ -40,8 +40,8 @@ import {
   type WaitRequest,
 } from '../machine-types.ts'
 import { type MachineReason, messageWithHint } from '../refusal.ts'
-import type { Absence } from './absence.ts'
 import type { AppliedMachine } from './applied.ts'
+import type { LeaderAvailability } from './leader-availability.ts'
 import type { Negotiation } from './negotiation.ts'
 import type { Query, QueryRunner } from './query-runner.ts'
 import { describeCapabilities } from './survey.ts'
@@ -56,7 +56,7 @@ const SESSION_IDS = BigInt(Number.MAX_SAFE_INTEGER)
 const NO_REPORT = new Uint8Array(0)
 const NOT_ADMINISTRATOR = 'not-administrator' satisfies RefusalReason
 /** A group that is founded by hand beside the listed one would split the clients. */
-const FOUNDS_ITSELF = 'this member founds or joins a group by its list of members'
+const BOOTSTRAPS_ITSELF = 'this member founds or joins a group by its list of members'
 
 /** What the service needs to know of its member. */
 export interface ServedMember {
@@ -74,7 +74,7 @@ export interface ServedMember {
   readonly queryRunner: QueryRunner
   readonly time: Timekeeper
   /** Null unless the member leads. */
-  readonly leader: { readonly waiting: WaitingQueries; readonly absence: Absence } | null
+  readonly leader: { readonly waiting: WaitingQueries; readonly absence: LeaderAvailability } | null
 }
 
 type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
@@ -254,7 +254,7 @@ export class MachineService implements MachineV1Service {
 
   found(context: RpcContext): Promise<string> | string {
     if (!this.mayManage(context)) return NOT_ADMINISTRATOR
-    return this.member.isListed && this.supervisor.isWaiting ? FOUNDS_ITSELF : this.group.found()
+    return this.member.isListed && this.supervisor.isWaiting ? BOOTSTRAPS_ITSELF : this.group.found()
   }
 
   changeMembers(request: MemberRequest, context: RpcContext): Promise<string> | string {

@@ -3,7 +3,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { MemberTold } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
-import { type LineOwner, MemberLine } from './member-line.ts'
+import { type LineOwner, MemberConnection } from './member-connection.ts'
 
 /**
  * Least time for which a member is silent while another names it as the leader, in ms and in round trips. The members
@@ -20,7 +20,7 @@ export class Detour<Api extends GroupApi> {
   private readonly host: SocketHost
   private readonly owner: LineOwner<Api>
   /** The way that is being tried. */
-  private trial: MemberLine<Api> | null = null
+  private trial: MemberConnection<Api> | null = null
   private triedAt = 0 as Instant
   private neededUntil = 0 as Instant
 
@@ -38,7 +38,7 @@ export class Detour<Api extends GroupApi> {
    * Call it when a follower names its leader. The owner gets the leader's reply, as from any line.
    * @param connection - the line that should reach the leader
    */
-  consider(follower: MemberLine<Api>, leader: MemberTold, connection: MemberLine<Api>): void {
+  consider(follower: MemberConnection<Api>, leader: MemberTold, connection: MemberConnection<Api>): void {
     const now = this.host.runtime.clock.now()
     const silentMs = Math.max(
       SILENT_MS,
@@ -52,7 +52,7 @@ export class Detour<Api extends GroupApi> {
     if (trial?.relay?.member !== leader.id || (!isSameRelay && trial.unansweredMs >= silentMs)) {
       trial?.close()
       const { address, port, id: member } = leader
-      this.trial = new MemberLine(this.host, { address, port }, this.owner, {
+      this.trial = new MemberConnection(this.host, { address, port }, this.owner, {
         endpoint: follower.endpoint,
         member,
       })
@@ -62,7 +62,7 @@ export class Detour<Api extends GroupApi> {
   }
 
   /** Ends the search. @param found - the line on which the leader has answered; it is the owner's from now on */
-  end(found: MemberLine<Api> | null): void {
+  end(found: MemberConnection<Api> | null): void {
     if (this.trial !== found) this.trial?.close()
     this.trial = null
     this.neededUntil = 0 as Instant

@@ -40,7 +40,7 @@ export const hasJoined = (
   { id, name, address, votes }: MemberTold,
 ): boolean => votes && !members.some(one => one.id !== id && one.name === name && one.address === address)
 
-export function whyNotJoined({ id, silent, behind, votes }: MemberTold, wording: GroupWording): Obstacle {
+export function notJoinedReason({ id, silent, behind, votes }: MemberTold, wording: GroupWording): Obstacle {
   const because = (message: string, remedy: string): Obstacle => ({
     code: 'ERR_TIMED_OUT',
     message,

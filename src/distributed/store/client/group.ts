@@ -14,7 +14,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { Effects } from './effects.ts'
-import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from './group-state.ts'
+import { chooseMember, hasJoined, type MemberName, nameText, notJoinedReason } from './group-state.ts'
 import { GroupWait, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
@@ -175,7 +175,7 @@ export class Group {
       const nowMs = this.link.nowMs()
       if (member.behind < closest.behind) closest = { behind: member.behind, atMs: nowMs }
       if (!member.silent && member.behind > 0 && nowMs - closest.atMs < COPY_MS) wait.progressed()
-      return whyNotJoined(member, this.wording)
+      return notJoinedReason(member, this.wording)
     }
     await this.until(wait, obstacleIn).catch(error => {
       throw maybeDone(error)

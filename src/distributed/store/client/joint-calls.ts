@@ -91,7 +91,7 @@ export class JointCalls implements JointApi {
     const { link, host, timeoutMs } = this
     // The coordinator's record needs room to list the coordinator too.
     if (commit.hasCoordinator && commit.together.parts.length >= PARTICIPANTS) return null
-    const end = after(this.now, milliseconds(timeoutMs))
+    const deadline = after(this.now, milliseconds(timeoutMs))
     const { cluster } = link
     const since = await this.introduce(stores)
     for (;;) {
@@ -100,30 +100,30 @@ export class JointCalls implements JointApi {
       const id = Uint8Array.from({ length: TXN_ID_BYTES }, () => host.runtime.identity.below(256))
       const { moves } = link
       try {
-        const options = { timeoutMs: Math.max(1, Math.round(REPLY_SHARE * this.msUntil(end))) }
+        const options = { timeoutMs: Math.max(1, Math.round(REPLY_SHARE * this.msUntil(deadline))) }
         const refusal = await link.call('answer', api => api.joint({ id, commit }, options))
         if (refusal === '') return ''
         throw new StoreRefusal(refusal)
       } catch (error) {
         if (error instanceof StackError && error.mayHaveRun) {
-          const outcome = await this.outcomeOf({ id, cluster, since }, others, end)
+          const outcome = await this.outcomeOf({ id, cluster, since }, others, deadline)
           if (outcome !== null) return outcome === Outcome.COMMITTED ? '' : 'aborted'
         }
         const isUnsent = error instanceof RpcError && error.outcome === 'refused' && link.endpoints.length > 1
         const isElsewhere = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
-        if (!isElsewhere || !this.mayContinue(end))
+        if (!isElsewhere || !this.mayContinue(deadline))
           throw inStoreWording(link.isClosed ? error : withCause(error, link.leaderlessReason), 'change')
         await link.backOff(moves)
       }
     }
   }
 
-  private msUntil(end: Instant): number {
-    return (end - this.now) / 1_000
+  private msUntil(deadline: Instant): number {
+    return (deadline - this.now) / 1_000
   }
 
-  private mayContinue(end: Instant): boolean {
-    return this.now < end && !this.link.isClosed && this.host.runtime.gone === null
+  private mayContinue(deadline: Instant): boolean {
+    return this.now < deadline && !this.link.isClosed && this.host.runtime.gone === null
   }
 
   decisionOf(id: Uint8Array): Promise<Outcome> {
@@ -142,14 +142,14 @@ export class JointCalls implements JointApi {
   private async outcomeOf(
     request: ConclusionRequest,
     others: readonly JointApi[],
-    end: Instant,
+    deadline: Instant,
   ): Promise<Outcome | null> {
     const idle = new Set([
       () => this.askOnce(api => api.conclude(request)),
       ...others.map(other => () => other.decisionOf(request.id)),
     ])
     let decision: Outcome | null = null
-    while (decision === null && this.mayContinue(end)) {
+    while (decision === null && this.mayContinue(deadline)) {
       for (const ask of idle)
         void ask().then(outcome => {
           if (outcome === Outcome.COMMITTED || outcome === Outcome.ABORTED) decision ??= outcome

@@ -18,7 +18,7 @@ import type { GroupApi } from '../replication/group-api.ts'
 import { Detour } from './detour.ts'
 import { formatEndpoint, kindOf, type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
 import { Leaderless, type LeaderlessReason } from './leaderless.ts'
-import { type GroupProgram, keyOfEndpoint, type LineOwner, MemberLine } from './member-line.ts'
+import { type GroupProgram, keyOfEndpoint, type LineOwner, MemberConnection } from './member-connection.ts'
 import { SuccessorSearch } from './successor-search.ts'
 import { inStoreWording } from './unanswered.ts'
 
@@ -64,7 +64,7 @@ const STORE_PROGRAM: GroupProgram<StoreV1Client> = {
 export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwner<Api> {
   readonly program: GroupProgram<Api>
   /** The member that led at the last query. */
-  current: MemberLine<Api>
+  current: MemberConnection<Api>
   used: readonly bigint[]
   /** Number of times the link has switched to another member. */
   moves = 0
@@ -77,10 +77,10 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private readonly host: SocketHost
   private readonly search: SuccessorSearch<Api>
   private readonly detour: Detour<Api>
-  private readonly lines = new Map<string, MemberLine<Api>>()
-  private readonly pinnedLines = new Set<MemberLine<Api>>()
+  private readonly connections = new Map<string, MemberConnection<Api>>()
+  private readonly pinnedConnections = new Set<MemberConnection<Api>>()
   /** The addresses that the link was made with. They are never forgotten. */
-  readonly given: readonly MemberLine<Api>[]
+  readonly given: readonly MemberConnection<Api>[]
   /** The members in the leader's last answer, or in a follower's before that. */
   private members: MembersTold['members'] = []
   private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
@@ -108,7 +108,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.host = host
     this.program = program
     this.used = cluster === undefined ? [] : [cluster]
-    this.search = new SuccessorSearch(this.lines, cluster === undefined && !staysWithFirst)
+    this.search = new SuccessorSearch(this.connections, cluster === undefined && !staysWithFirst)
     this.detour = new Detour(host, this)
     this.given = [...new Set(endpoints.map(endpoint => this.lineTo(endpoint)))]
     this.current = this.given[0]!
@@ -136,13 +136,13 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   ): Promise<LeaderLink<Api>> {
     const { timeoutMs, cluster } = options
     const link = new LeaderLink(host, program, endpoints, options)
-    const reach = (line: MemberLine<Api>): Promise<MemberLine<Api>> =>
-      line.connect(timeoutMs).then(() => line)
+    const reach = (connection: MemberConnection<Api>): Promise<MemberConnection<Api>> =>
+      connection.connect(timeoutMs).then(() => connection)
     const [first, ...others] = link.given
     try {
       // Without an id, the order of the addresses decides which store is used.
       link.current = await (cluster === undefined
-        ? others.reduce((before, line) => before.catch(() => reach(line)), reach(first!))
+        ? others.reduce((before, connection) => before.catch(() => reach(connection)), reach(first!))
         : Promise.any(link.given.map(reach)))
     } catch (error) {
       const other = link.otherStore(link.repliedAt, true, false)
@@ -150,7 +150,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
       const failure = error instanceof AggregateError ? error.errors[0] : error
       throw other ?? program.reword?.(failure) ?? failure
     }
-    for (const line of link.given) if (line !== link.current) line.drop()
+    for (const connection of link.given) if (connection !== link.current) connection.drop()
     await link.find()
     return link
   }
@@ -192,39 +192,42 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   learn(endpoint: MemberAddress): void {
     if (this.isClosed) return
     this.lineTo(endpoint)
-    if (this.lines.size > this.given.length + LEARNED_MAX) this.forget(this.learned[0]!)
+    if (this.connections.size > this.given.length + LEARNED_MAX) this.forget(this.learned[0]!)
   }
 
-  private lineTo({ address, port }: MemberAddress): MemberLine<Api> {
+  private lineTo({ address, port }: MemberAddress): MemberConnection<Api> {
     const key = keyOfEndpoint({ address, port })
-    let line = this.lines.get(key)
-    if (line === undefined) this.lines.set(key, (line = new MemberLine(this.host, { address, port }, this)))
-    return line
+    let connection = this.connections.get(key)
+    if (connection === undefined)
+      this.connections.set(key, (connection = new MemberConnection(this.host, { address, port }, this)))
+    return connection
   }
 
   /** The lines that may be forgotten, the oldest first. */
-  private get learned(): MemberLine<Api>[] {
-    return [...this.lines.values()].filter(line => line !== this.current && !this.given.includes(line))
+  private get learned(): MemberConnection<Api>[] {
+    return [...this.connections.values()].filter(
+      connection => connection !== this.current && !this.given.includes(connection),
+    )
   }
 
-  private forget(line: MemberLine<Api>): void {
-    this.lines.delete(keyOfEndpoint(line.endpoint))
-    line.close()
+  private forget(connection: MemberConnection<Api>): void {
+    this.connections.delete(keyOfEndpoint(connection.endpoint))
+    connection.close()
   }
 
   /** Calls the member that leads. */
   async call<T>(waitsFor: WaitsFor, action: (api: Api) => Promise<T>): Promise<T> {
-    const { current, now: began } = this
-    if (this.waiting.answer + this.waiting.change === 0) this.repliedAt = began
+    const { current, now: startedAt } = this
+    if (this.waiting.answer + this.waiting.change === 0) this.repliedAt = startedAt
     this.waiting[waitsFor]++
-    if (this.lines.size > 1) this.arm()
+    if (this.connections.size > 1) this.arm()
     try {
       const answer = await action(current.api)
       this.repliedAt = this.now
       this.slowness = 1
       this.search.end()
       current.missedAt = null
-      this.noteTime(current, waitsFor, (this.repliedAt - began + 1) / 1_000)
+      this.noteTime(current, waitsFor, (this.repliedAt - startedAt + 1) / 1_000)
       return answer
     } catch (error) {
       throw asTooOld(error, `the member at ${formatEndpoint(current.endpoint)}`)
@@ -235,22 +238,22 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
 
   /** Calls the member that leads now, on a connection that a switch to another leader does not end. */
   async callPinned<T>(action: (api: Api) => Promise<T>): Promise<T> {
-    const line = new MemberLine(this.host, this.endpoint, this, this.current.relay)
-    if (this.isClosed) line.close()
-    this.pinnedLines.add(line)
+    const connection = new MemberConnection(this.host, this.endpoint, this, this.current.relay)
+    if (this.isClosed) connection.close()
+    this.pinnedConnections.add(connection)
     try {
-      return await action(line.api)
+      return await action(connection.api)
     } finally {
-      this.pinnedLines.delete(line)
-      line.close()
+      this.pinnedConnections.delete(connection)
+      connection.close()
     }
   }
 
   /** A call's time includes the store's work, so only a query can show that the round trip has grown. */
-  private noteTime(line: MemberLine<Api>, waitsFor: WaitsFor, tookMs: number): void {
-    line.roundTripMs = Math.min(line.roundTripMs, tookMs)
-    const isLate = waitsFor === 'answer' && tookMs > LATE_MS + 2 * line.roundTripMs
-    if (isLate && !this.refreshing.armed) void line.ask()
+  private noteTime(connection: MemberConnection<Api>, waitsFor: WaitsFor, tookMs: number): void {
+    connection.roundTripMs = Math.min(connection.roundTripMs, tookMs)
+    const isLate = waitsFor === 'answer' && tookMs > LATE_MS + 2 * connection.roundTripMs
+    if (isLate && !this.refreshing.armed) void connection.ask()
   }
 
   private get patienceMs(): number {
@@ -293,7 +296,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   find(): Promise<boolean> {
     this.finding ??= new Promise<boolean>(resolve => {
       this.onFound = resolve
-      for (const line of this.lines.values()) void line.ask()
+      for (const connection of this.connections.values()) void connection.ask()
       if (this.current.relay !== null) void this.current.ask()
       void delay(this.host.runtime, REQUERY_MS).then(() => resolve(false))
     }).finally(() => {
@@ -310,12 +313,12 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     return this.members.some(({ id }) => id === self) ? false : null
   }
 
-  onReply(line: MemberLine<Api>, reply: MembersTold): void {
+  onReply(connection: MemberConnection<Api>, reply: MembersTold): void {
     const { members, stage, term } = reply
     if (this.isClosed) return
     this.search.end()
-    if (this.used.length === 0 && reply.cluster !== 0n) this.recognize(reply.cluster, line)
-    if (line === this.current) {
+    if (this.used.length === 0 && reply.cluster !== 0n) this.recognize(reply.cluster, connection)
+    if (connection === this.current) {
       this.isWaiting = stage === MemberStage.WAITING
       this.leader = null
     }
@@ -325,12 +328,12 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (leads || (this.members.length === 0 && reply.cluster !== 0n)) this.members = members
     for (const member of members) this.learn(member)
     if (members.length > 0) this.keepRefreshing()
-    if (!leads) return this.considerDetour(line, reply)
-    if (this.staysAtAddress(line, reply)) return
-    this.detour.end(line)
+    if (!leads) return this.considerDetour(connection, reply)
+    if (this.staysAtAddress(connection, reply)) return
+    this.detour.end(connection)
     this.term = term
     this.isConfirmed = true
-    if (line !== this.current) this.follow(line)
+    if (connection !== this.current) this.follow(connection)
     else if (this.waiting.answer > 0 || this.finding !== null) this.slowness *= 2
     if (stage === MemberStage.LEADING) this.leader = { id: reply.self, elsewhereSince: null }
     const listed = new Set(members.map(keyOfEndpoint))
@@ -338,10 +341,14 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.onFound(true)
   }
 
-  private considerDetour(follower: MemberLine<Api>, { members, self, term, cluster }: MembersTold): void {
+  private considerDetour(
+    follower: MemberConnection<Api>,
+    { members, self, term, cluster }: MembersTold,
+  ): void {
     const leader = members.find(({ leads, id }) => leads && id !== self)
     if (leader === undefined || term < this.term || follower.relay !== null || cluster === 0n) return
-    const connection = this.leader?.id === leader.id ? this.current : this.lines.get(keyOfEndpoint(leader))
+    const connection =
+      this.leader?.id === leader.id ? this.current : this.connections.get(keyOfEndpoint(leader))
     if (connection !== undefined) this.detour.consider(follower, leader, connection)
   }
 
@@ -349,35 +356,35 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
    * Whether the reply comes from the current leader at another address, such as its IPv6 one, while the current address
    * may still work. A move would end the calls in progress, and cost the leader a handshake whenever it is late.
    */
-  private staysAtAddress(line: MemberLine<Api>, { self }: MembersTold): boolean {
+  private staysAtAddress(connection: MemberConnection<Api>, { self }: MembersTold): boolean {
     const { leader, now } = this
-    if (this.current.relay !== null && line.relay === null) return false
+    if (this.current.relay !== null && connection.relay === null) return false
     if (leader?.id !== self || !this.current.isMember) return false
     leader.elsewhereSince ??= now
     return now < after(leader.elsewhereSince, milliseconds(OTHER_ADDRESS_MS))
   }
 
   /** Fixes the link's store, unless it has one. @param line - where that store has just answered */
-  recognize(cluster: bigint, line: MemberLine<Api> = this.current): void {
+  recognize(cluster: bigint, connection: MemberConnection<Api> = this.current): void {
     if (this.used.length > 0) return
     this.used = [cluster]
     // The current connection was not checked.
-    if (line !== this.current) this.follow(line)
+    if (connection !== this.current) this.follow(connection)
   }
 
-  private follow(line: MemberLine<Api>): void {
+  private follow(connection: MemberConnection<Api>): void {
     const before = this.current
-    this.current = line
+    this.current = connection
     this.leader = null
     this.moves++
     this.repliedAt = this.now
     this.slowness = 1
-    if (before === line) return
+    if (before === connection) return
     if (before.relay === null) before.drop()
     else before.close()
   }
 
-  onMiss(missed: MemberLine<Api>): void {
+  onMiss(missed: MemberConnection<Api>): void {
     const successor =
       this.isClosed || missed.relay !== null ? null : this.search.successorAfterMiss(missed, this.now)
     if (successor === null) return
@@ -388,7 +395,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.leaderless = new Leaderless()
     this.detour.end(null)
     this.follow(successor)
-    for (const line of this.lines.values()) line.reset()
+    for (const connection of this.connections.values()) connection.reset()
     this.host.runtime.event(
       'warn',
       'store.succeeded',
@@ -425,7 +432,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (this.current !== current) return
     // Pause before retrying the same member, which needs time to give a different answer.
     if (current.isRefused && this.isMissing) await delay(this.host.runtime, current.restMs)
-    else if (this.lines.size === 1 || current.isRefused) await delay(this.host.runtime, RETRY_MS)
+    else if (this.connections.size === 1 || current.isRefused) await delay(this.host.runtime, RETRY_MS)
     else if (this.detour.isNeeded) await delay(this.host.runtime, RETRY_MS)
     else if (isFound) await delay(this.host.runtime, REQUERY_MS)
   }
@@ -435,6 +442,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.host.runtime.timers.cancel(this.timer)
     this.host.runtime.timers.cancel(this.refreshing)
     this.detour.end(null)
-    for (const line of [this.current, ...this.lines.values(), ...this.pinnedLines]) line.close()
+    for (const connection of [this.current, ...this.connections.values(), ...this.pinnedConnections])
+      connection.close()
   }
 }

@@ -11,8 +11,8 @@ import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
+import { batchingWith, hitLocks, type Replies } from './change-batcher.ts'
 import type { StoreClient } from './client.ts'
-import { gatheringWith, hitLocks, type Replies } from './gathered.ts'
 import type { LeaderLink } from './leader-link.ts'
 import { type AskedFor, inStoreWording, notDone, withCause } from './unanswered.ts'
 import {
@@ -79,7 +79,7 @@ export class SentChanges {
   /** The session's lease, while it lasts. */
   private lease: RenewedLease | null = null
   private isClosed = false
-  private readonly gathered = gatheringWith(
+  private readonly gathered = batchingWith(
     change => this.doAlone(change),
     changes => this.doSeveral(changes),
   )
@@ -252,14 +252,14 @@ export class SentChanges {
    */
   private async resume<T>(
     action: Attempt<T>,
-    end: Instant,
+    deadline: Instant,
     mayRepeat: (error: unknown) => boolean,
     failure: unknown,
     movesBefore = this.link.moves,
     asked: AskedFor = 'change',
     cluster = this.link.cluster,
   ): Promise<T> {
-    const began = this.host.runtime.clock.now()
+    const startedAt = this.host.runtime.clock.now()
     let [unsure, last]: [StackError | null, unknown] = [null, failure]
     for (let moves = movesBefore; ; moves = this.link.moves, last = null)
       try {
@@ -269,10 +269,10 @@ export class SentChanges {
         if (error instanceof StackError && error.mayHaveRun) unsure = error
         const { gone, clock } = this.host.runtime
         const other = isTemporary(error)
-          ? this.link.otherStore(began, clock.now() >= end, unsure !== null && asked !== 'read')
+          ? this.link.otherStore(startedAt, clock.now() >= deadline, unsure !== null && asked !== 'read')
           : null
         if (other !== null) throw other
-        if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= end)
+        if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= deadline)
           throw inStoreWording(
             this.link.isClosed || gone !== null
               ? (unsure ?? error)

@@ -5,20 +5,20 @@
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { ABSENT_MS, type ForeignStore } from './identity.ts'
-import type { MemberLine } from './member-line.ts'
+import type { MemberConnection } from './member-connection.ts'
 
 /** Time without an answer of the successor after which a search begins anew, in ms. */
 const SEARCH_GAP_MS = 6_000
 
 export class SuccessorSearch<Api extends GroupApi> {
-  private readonly lines: ReadonlyMap<string, MemberLine<Api>>
+  private readonly connections: ReadonlyMap<string, MemberConnection<Api>>
   private readonly followsSuccessors: boolean
   /** Since when a successor has answered and no member has, and when the successor last did. */
   private seen: { readonly since: Instant; readonly at: Instant } | null = null
 
-  /** @param lines - the link's own table, which changes */
-  constructor(lines: ReadonlyMap<string, MemberLine<Api>>, followsSuccessors: boolean) {
-    this.lines = lines
+  /** @param connections - the link's own table, which changes */
+  constructor(connections: ReadonlyMap<string, MemberConnection<Api>>, followsSuccessors: boolean) {
+    this.connections = connections
     this.followsSuccessors = followsSuccessors
   }
 
@@ -31,10 +31,13 @@ export class SuccessorSearch<Api extends GroupApi> {
    * Call when a line has found no member.
    * @returns the line of the successor to move to; `undecided` if one answers, but members may yet return
    */
-  successorAfterMiss(missed: MemberLine<Api>, now: Instant): MemberLine<Api> | 'undecided' | null {
+  successorAfterMiss(
+    missed: MemberConnection<Api>,
+    now: Instant,
+  ): MemberConnection<Api> | 'undecided' | null {
     const { seen } = this
-    const lines = [...this.lines.values()]
-    const successor = [missed, ...lines].find(line => line.foreign?.kind === 'successor')
+    const connections = [...this.connections.values()]
+    const successor = [missed, ...connections].find(connection => connection.foreign?.kind === 'successor')
     if (successor === undefined || !this.followsSuccessors) return null
     // The results of an earlier search say nothing about the members now.
     const isSameSearch = seen !== null && now < after(seen.at, milliseconds(SEARCH_GAP_MS))
@@ -42,16 +45,16 @@ export class SuccessorSearch<Api extends GroupApi> {
     const since = isSameSearch ? seen.since : successor.missedAt!
     this.seen = { since, at: successor.missedAt! }
     // Members that restart refuse connections for a moment, and there is no way back from a successor.
-    const isGone = (line: MemberLine<Api>): boolean =>
-      line.foreign?.cluster === successor.foreign!.cluster || line.absentMs >= ABSENT_MS
-    if (!this.isMissingSince(since) || !lines.every(isGone)) return 'undecided'
+    const isGone = (connection: MemberConnection<Api>): boolean =>
+      connection.foreign?.cluster === successor.foreign!.cluster || connection.absentMs >= ABSENT_MS
+    if (!this.isMissingSince(since) || !connections.every(isGone)) return 'undecided'
     this.end()
     return successor
   }
 
   /** True if each address was queried at or after `since`, and none had a member of the store. */
   isMissingSince(since: Instant): boolean {
-    return [...this.lines.values()].every(({ missedAt }) => missedAt !== null && missedAt >= since)
+    return [...this.connections.values()].every(({ missedAt }) => missedAt !== null && missedAt >= since)
   }
 
   /**
@@ -60,15 +63,15 @@ export class SuccessorSearch<Api extends GroupApi> {
    * @param isLast - the call has no time left, so addresses that are silent and stores that are empty count too
    */
   foreignStoreInstead(since: Instant, isLast: boolean): ForeignStore | null {
-    const lines = [...this.lines.values()]
-    const strangers = lines.flatMap(({ foreign, missedAt }) =>
+    const connections = [...this.connections.values()]
+    const strangers = connections.flatMap(({ foreign, missedAt }) =>
       foreign && missedAt! >= since ? [foreign] : [],
     )
     const awaits = (awaited: ForeignStore['kind']): boolean =>
       this.followsSuccessors && strangers.some(({ kind }) => kind === awaited)
     if (strangers.length === 0 || awaits('successor') || awaits('loading')) return null
     const isLost = isLast
-      ? lines.every(({ answeredAt }) => answeredAt === null || answeredAt < since)
+      ? connections.every(({ answeredAt }) => answeredAt === null || answeredAt < since)
       : !awaits('unloaded') && this.isMissingSince(since)
     return isLost ? strangers[0]! : null
   }

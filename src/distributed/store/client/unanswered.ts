@@ -11,7 +11,7 @@ const hintsFor = (wording: GroupWording) => ({
 })
 
 /** Advice for each kind of request that may have taken effect. */
-const UNSURE = {
+const INDETERMINATE = {
   change: 'the change may have been done: read the key to find out',
   lease: 'it may have been done: ask again. A lease that is not renewed ends by itself',
   compaction: 'it may have been done: ask again',
@@ -22,7 +22,7 @@ const OWN = new Map<ErrorCode, string>([
   ['ERR_BUSY', 'nothing was done: ask again when others have their answers'],
 ])
 
-export type AskedFor = keyof typeof UNSURE | 'read'
+export type AskedFor = keyof typeof INDETERMINATE | 'read'
 
 const tooSlow = (wording: GroupWording): string =>
   `no member leads ${wording.thisGroup} for long: its members reach each other, but too slowly for ${wording.configKey}.electionMs`
@@ -64,11 +64,11 @@ export function withCause(error: unknown, reason: LeaderlessReason | null, wordi
   if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
   const hasMoved = error.code === 'ERR_STREAM_CLOSED'
   if (!hasMoved && reason === null) return error
-  const why =
+  const explanation =
     reason === null ? 'its leader changed, and the next one did not answer in time' : lacks(wording)[reason]
   const todo = remedies(wording)[reason ?? 'no-majority']
-  const cause = new StackError('ERR_BUSY', why, { cause: error, hint: `nothing was done: ${todo}` })
-  return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
+  const cause = new StackError('ERR_BUSY', explanation, { cause: error, hint: `nothing was done: ${todo}` })
+  return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, explanation, { cause })
 }
 
 /** The same error for a call that certainly changed nothing: a read, or a step before a change is sent. */
@@ -113,7 +113,7 @@ function reword(error: RpcError, asked: AskedFor, wording: GroupWording): RpcErr
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
     mayHaveRun && asked !== 'read'
-      ? UNSURE[asked]
+      ? INDETERMINATE[asked]
       : outcome === 'unknown'
         ? hintFor(false, undefined)
         : (known ?? OWN.get(code) ?? hintsFor(wording)[outcome])

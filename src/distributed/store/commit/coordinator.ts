@@ -130,8 +130,8 @@ export class Coordinator {
         await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
       throw error
     }
-    const isKept = plan.isAskedFor && (writers.length > 0 || !isReadOnly(own.txn))
-    const commit = { id, change: own, participants: isKept ? [...stores, coordinator] : stores, atMs }
+    const isRecorded = plan.isAskedFor && (writers.length > 0 || !isReadOnly(own.txn))
+    const commit = { id, change: own, participants: isRecorded ? [...stores, coordinator] : stores, atMs }
     // Refuse if another member has led meanwhile: not knowing this transaction, it may have reported it as aborted.
     refuseIf(store.leadership !== leadership, 'not-leader')
     plan.stage = 'proposed'

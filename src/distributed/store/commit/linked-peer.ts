@@ -70,7 +70,7 @@ export class LinkedPeer implements StorePeer {
 
   private async ask<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
     const { link, time } = this
-    const began = time.clock.now()
+    const startedAt = time.clock.now()
     for (;;) {
       const { moves } = link
       this.usedAt = time.clock.now()
@@ -81,8 +81,13 @@ export class LinkedPeer implements StorePeer {
         this.learn(hints)
         const hasOthers = hints.length > 1 || link.endpoints.length > 1
         const isElecting = error instanceof StoreRefusal && error.reason === 'not-leader'
-        const end = after(began, milliseconds(ELECTION_MS + SEARCH_ROUND_TRIPS * link.roundTripMs))
-        if (!(hasOthers || isElecting) || !isTemporary(error) || link.isClosed || time.clock.now() >= end)
+        const deadline = after(startedAt, milliseconds(ELECTION_MS + SEARCH_ROUND_TRIPS * link.roundTripMs))
+        if (
+          !(hasOthers || isElecting) ||
+          !isTemporary(error) ||
+          link.isClosed ||
+          time.clock.now() >= deadline
+        )
           throw error
         await link.backOff(moves)
       }

@@ -147,11 +147,11 @@ export class StoreSites {
    */
   private async connect(stores: readonly StorePlace[]): Promise<number> {
     const { clock, peerAt } = this.options
-    const began = clock.now()
+    const startedAt = clock.now()
     await Promise.all(stores.map(storeAddress => peerAt(storeAddress))).catch(error => {
       throw error instanceof StoreRefusal && error.reason === 'no-link' ? error : new StoreRefusal('aborted')
     })
-    return Math.round((clock.now() - began) / 1_000)
+    return Math.round((clock.now() - startedAt) / 1_000)
   }
 
   private protocol(which: CommitProtocol): SiteProtocol {
@@ -312,9 +312,9 @@ export class StoreSites {
   /** Notes how long another site takes to answer, so that a distant one does not count as silent. */
   private async timed(live: Live, answering: Promise<boolean>): Promise<boolean> {
     const { clock } = this.options
-    const began = clock.now()
+    const startedAt = clock.now()
     if (!(await answering)) return false
-    live.slowestMs = Math.max(live.slowestMs, (clock.now() - began) / 1_000)
+    live.slowestMs = Math.max(live.slowestMs, (clock.now() - startedAt) / 1_000)
     live.expectsUntil = after(clock.now(), milliseconds(SLOWEST_TIMES * live.slowestMs))
     return true
   }

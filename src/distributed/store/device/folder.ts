@@ -17,7 +17,7 @@ import { type Answer, type Ask, type DeviceState, QuestionKind } from './witness
 /** Most attempts; each retry means that another writer was faster. */
 const TRIES_MAX = 16
 /** Number of revisions kept, since a reader may still be reading an old one. */
-const KEPT = 8
+const RETAINED_REVISIONS = 8
 const LOST: readonly string[] = ['ERR_ALREADY', 'ERR_NOT_FOUND']
 const DIGITS = 16
 const STATE_NAME = new RegExp(`^state-(\\d{${DIGITS}})$`)
@@ -133,7 +133,7 @@ export class DeviceFolder implements QuorumDevice {
     const { disk, folder } = this
     const isOver = (name: string): boolean =>
       STATE_NAME.test(name)
-        ? revisionOf(name) <= revision - KEPT
+        ? revisionOf(name) <= revision - RETAINED_REVISIONS
         : Number(NEW_NAME.exec(name)?.[1]) <= revision
     for (const name of (await disk.list(folder)).filter(isOver))
       await disk.remove(`${folder}/${name}`).catch(() => {})

@@ -45,14 +45,14 @@ export class DeviceLink {
       const device = await this.deviceAt(endpoint, number)
       const answer = await device.ask({ cluster, number, seen: this.seen, question })
       this.seen = Math.max(this.seen, answer.revision)
-      this.reportTrouble(
+      this.reportProblem(
         answer.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
         endpoint,
       )
       return answer
     } catch (error) {
       const isLate = error instanceof RpcError && error.code === 'ERR_TIMED_OUT'
-      this.reportTrouble(`${(error as Error).message}${isLate ? `. ${IF_FAR}` : ''}`, endpoint)
+      this.reportProblem(`${(error as Error).message}${isLate ? `. ${IF_FAR}` : ''}`, endpoint)
       // Drop the connection. If its host is dead it would back off for minutes, while a new connection reaches the
       // device as soon as the host is back.
       this.close()
@@ -87,12 +87,12 @@ export class DeviceLink {
   }
 
   /** Logs each change of the device's health once, so that a failure is known before the device is needed. */
-  private reportTrouble(trouble: string | null, endpoint: string): void {
-    if ((trouble !== null) === this.isSilent) return
-    this.isSilent = trouble !== null
+  private reportProblem(problem: string | null, endpoint: string): void {
+    if ((problem !== null) === this.isSilent) return
+    this.isSilent = problem !== null
     const { runtime } = this.host
-    if (trouble === null) runtime.event('info', 'witness.back', `the quorum device ${endpoint} votes`)
-    else runtime.event('warn', 'witness.silent', `the quorum device ${endpoint} gives no vote: ${trouble}`)
+    if (problem === null) runtime.event('info', 'witness.back', `the quorum device ${endpoint} votes`)
+    else runtime.event('warn', 'witness.silent', `the quorum device ${endpoint} gives no vote: ${problem}`)
   }
 
   close(): void {

@@ -24,8 +24,8 @@ export function deviceMark(question: Request, answer: Answer, member: string): M
   const mark = { kind: 'vote', name: deviceVoteName(question) } as const
   const isYes = answer.verdict === Verdict.YES
   if (question.kind === QuestionKind.HOLD) {
-    const { isWhole, last } = question.hold
-    const yes = isWhole
+    const { isWhole: isComplete, last } = question.hold
+    const yes = isComplete
       ? `notes that all voters have the log of ${member}`
       : `lets ${member} go on with half of the voters in term ${last.term}`
     return { ...mark, text: isYes ? yes : `refuses to let ${member} go on: ${verdictText(answer)}` }

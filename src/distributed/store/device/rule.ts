@@ -69,10 +69,10 @@ function judgeCandidate(
 
 function judgeLeader(
   state: DeviceState | null,
-  { leader, last, holders, isWhole }: Holding,
+  { leader, last, holders, isWhole: isComplete }: Holding,
 ): Verdict | Changed {
   const reported = { term: last.term, vote: leader, last, holders }
-  if (state === null) return isWhole ? reported : Verdict.EMPTY
+  if (state === null) return isComplete ? reported : Verdict.EMPTY
   if (last.term < state.term) return Verdict.OLD_TERM
   const order = compareEnds(last, state.last)
   if (order > 0) return reported

@@ -2,14 +2,14 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { isShutOut } from '../../rpc/server/gate.ts'
+import { isRefusedByGate } from '../../rpc/server/gate.ts'
 import type { DeviceLink } from './link.ts'
 
 export type DeviceTrouble =
   'witness-missing' | 'witness-taken' | 'witness-unwritable' | 'witness-unreachable' | 'witness-closed'
 
 /** @returns null if there is no problem */
-export async function troubleOf(
+export async function deviceProblemOf(
   link: DeviceLink,
   endpoint: string,
   cluster: bigint,
@@ -20,7 +20,7 @@ export async function troubleOf(
   } catch (error) {
     // The witness logs the reason on its own node.
     if (error instanceof RpcError && error.status === 'SYSTEM_ERR') return 'witness-unwritable'
-    if (isShutOut(error)) return 'witness-closed'
+    if (isRefusedByGate(error)) return 'witness-closed'
     if (!endpoint.startsWith('/')) return 'witness-unreachable'
     const code = error instanceof StackError ? error.code : null
     if (code === 'ERR_NOT_FOUND') return 'witness-missing'

@@ -38,7 +38,7 @@ export interface LeaseTime extends Partial<MarkTarget> {
 }
 
 /** Keeps the program running until `work` has ended. While the store is down, only timers are left, which do not. */
-export function keptRunning<T>({ keepalive }: LeaseTime, work: Promise<T>): Promise<T> {
+export function withKeepalive<T>({ keepalive }: LeaseTime, work: Promise<T>): Promise<T> {
   keepalive?.ref()
   return work.finally(() => keepalive?.unref())
 }
@@ -131,7 +131,7 @@ export class Lease {
     // Set before the signal aborts, since its listeners may call `release` again.
     const { promise, resolve: begin } = Promise.withResolvers<void>()
     this.ending = promise
-    begin(keptRunning(lease.time, lease.grant.savepoint ? endSavepoint() : lease.leave()))
+    begin(withKeepalive(lease.time, lease.grant.savepoint ? endSavepoint() : lease.leave()))
     return this.ending
   }
 }

@@ -11,7 +11,7 @@ import { entryKey, foundIn, type LeaseEntry, turnQuestion } from '../protocol/qu
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { TxnDone } from '../protocol/store-types.ts'
 import { doneIn } from '../state/replies.ts'
-import { keptRunning, Lease, type LeaseTime, RenewedLease } from './lease.ts'
+import { Lease, type LeaseTime, RenewedLease, withKeepalive } from './lease.ts'
 import { holdsMark, waitsMark } from './marks.ts'
 import { silenceMsOf, WaitLimits } from './wait-limits.ts'
 
@@ -132,7 +132,7 @@ export class Leases {
       silenceMs,
       probe: () => this.store.get(queue),
     })
-    return keptRunning(this.time, this.waitFor({ name, queue, options, limits })).catch(error => {
+    return withKeepalive(this.time, this.waitFor({ name, queue, options, limits })).catch(error => {
       // Whatever became of the last call, the lease is given up.
       throw error === signal?.reason ? error : notDone(error)
     })

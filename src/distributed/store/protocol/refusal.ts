@@ -345,7 +345,7 @@ const HINTS = new Map<string, Wording>([
 
 export type RefusalReason = keyof typeof REFUSALS
 
-const UNSURE: readonly string[] = [
+const INDETERMINATE: readonly string[] = [
   'disk-full',
   'reopening',
   'leader-lost',
@@ -395,8 +395,8 @@ export class StoreRefusal extends StackError {
     const known = revision === undefined ? general : `revision ${revision} and later ones are known`
     const usual =
       transport === undefined ? known : `that node needs "transport: ${transport}" too; also ${known}`
-    const isUnsure = mayHaveRun ?? UNSURE.includes(reason)
-    const hint = isUnsure === UNSURE.includes(reason) ? usual : hintFor(isUnsure, usual)
+    const isUnsure = mayHaveRun ?? INDETERMINATE.includes(reason)
+    const hint = isUnsure === INDETERMINATE.includes(reason) ? usual : hintFor(isUnsure, usual)
     super(code, isUnsure ? text : text.replace(MAYBE_DONE, ''), {
       mayHaveRun: isUnsure,
       ...(hint === undefined ? {} : { hint }),

@@ -346,7 +346,7 @@ export class Raft {
     if (this.isAsMissing(term - 1, ask)) return
     const isYes =
       term > this.term && !this.isLoyal(now) && this.self.isUpToDate(ask) && !this.isAhead(from, ask)
-    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.whyNot(term - 1, ask, now))
+    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.voteRefusal(term - 1, ask, now))
     // A pre-vote promises nothing, so nothing has to be durable.
     const body = { kind: RaftKind.RAFT_PRE_VOTED, preVoted: isYes }
     this.self.outbox.send({ from: this.id, to: from, term: isYes ? term : this.term, body })
@@ -356,7 +356,7 @@ export class Raft {
   }
 
   /** @param term - the candidate's term */
-  private whyNot(term: number, ask: AskVote, now: Instant): Ballot {
+  private voteRefusal(term: number, ask: AskVote, now: Instant): Ballot {
     if (term < this.term) return 'old-term'
     if (!ask.isTransfer && this.isLoyal(now)) return 'has-leader'
     return this.self.isUpToDate(ask) ? 'taken' : 'old-log'
@@ -392,7 +392,7 @@ export class Raft {
     const { candidate } = this.self.log.vote
     const isYes =
       isFree && term === this.term && (candidate === 0n || candidate === from) && this.self.isUpToDate(ask)
-    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.whyNot(term, ask, now))
+    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.voteRefusal(term, ask, now))
     const body = { kind: RaftKind.RAFT_VOTED, voted: isYes }
     if (!isYes) return this.self.outbox.send({ from: this.id, to: from, term: this.term, body })
     if (candidate === 0n) this.self.enter(term, from)

@@ -198,10 +198,10 @@ export class Leader {
    * Tells a member that lost state when it has recovered: once it has an entry that the others committed without it,
    * after its return. The others would elect no candidate that lacks this entry, so a forgotten vote can do no harm.
    */
-  private heal({ id, match, wholeAt, forgot }: RaftPeer): void {
+  private heal({ id, match, completeAt, forgot }: RaftPeer): void {
     // A member that still has its vote needs only this leader's log, which has all committed entries.
     const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
-    if (reached >= wholeAt) this.self.send(id, { kind: RaftKind.RAFT_WHOLE, forgot })
+    if (reached >= completeAt) this.self.send(id, { kind: RaftKind.RAFT_WHOLE, forgot })
   }
 
   private countRounds(): void {

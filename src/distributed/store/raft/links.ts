@@ -6,7 +6,7 @@ import type { RpcChannel } from '../../rpc/channel/channel.ts'
 import { channelSource } from '../../rpc/client/source.ts'
 import { RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { DeviceLink } from '../device/link.ts'
-import { type DeviceTrouble, troubleOf } from '../device/trouble.ts'
+import { type DeviceTrouble, deviceProblemOf } from '../device/trouble.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
@@ -117,7 +117,7 @@ interface Link {
   readonly bypass: MemberLink
   readonly slowness: PersistentFault
   /** Whether the node at this address has the data of a different store. */
-  isStranger: boolean
+  isForeign: boolean
 }
 
 function drop({ line, bypass }: Link): void {
@@ -235,12 +235,13 @@ export class Links implements Others {
   /** Logs that this member has had no leader for some time, or has one again. */
   reportLeader(isLeaderless: boolean, members: Members): void {
     const { report } = this.options
-    if (isLeaderless) report('warn', 'no-leader', `this member has no leader: ${this.whyNoLeader(members)}`)
+    if (isLeaderless)
+      report('warn', 'no-leader', `this member has no leader: ${this.noLeaderReason(members)}`)
     else report('info', 'has-leader', 'this member has a leader again')
   }
 
   /** Explains the lack of a leader by what this member knows of its links. */
-  whyNoLeader({ all, voters }: Members): string {
+  noLeaderReason({ all, voters }: Members): string {
     const { self, electionMs } = this.options
     if (!voters.includes(self.id)) return 'no leader has contacted this member, which has no vote'
     const silent: string[] = []
@@ -263,13 +264,13 @@ export class Links implements Others {
   }
 
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
-  private reportForeignStore(link: Link, { name, address }: Member, isStranger: boolean): void {
-    if (isStranger && !link.isStranger) {
+  private reportForeignStore(link: Link, { name, address }: Member, isForeign: boolean): void {
+    if (isForeign && !link.isForeign) {
       const label = `${name} at ${address} has the data of another ${this.options.words.noun}, and does not take part in this one`
       const todo = 'Stop it, give it its own directory or a new one, and start it again'
       this.options.report('warn', 'stranger', `${label}. ${todo}`)
     }
-    link.isStranger = isStranger
+    link.isForeign = isForeign
   }
 
   private get now(): Instant {
@@ -290,7 +291,7 @@ export class Links implements Others {
       line: this.lineTo(member, () => this.options.onUnreachable(member.id)),
       bypass: this.lineTo(member, () => {}),
       slowness: new PersistentFault(milliseconds(SLOW_MS)),
-      isStranger: false,
+      isForeign: false,
     }
     this.links.set(member.id, link)
     return link
@@ -380,7 +381,7 @@ export class Links implements Others {
   }
 
   tryDevice(endpoint: string): Promise<DeviceTrouble | null> {
-    return troubleOf(this.device, endpoint, this.options.cluster())
+    return deviceProblemOf(this.device, endpoint, this.options.cluster())
   }
 
   close(): void {

@@ -19,7 +19,7 @@ export function loggedMembers(
   snapshot: MembersAt,
   given: readonly MembersAt[] | undefined,
 ): MembersAt[] {
-  const { found, isWhole } = inMemory(log, snapshot.index)
+  const { found, isWhole: isComplete } = inMemory(log, snapshot.index)
   const before = found.findLast(({ index }) => index <= snapshot.index)
   if (before !== undefined && !isSame(before.members, snapshot.members))
     throw misuse(
@@ -28,7 +28,7 @@ export function loggedMembers(
     )
   const isLater = ({ index }: MembersAt): boolean => index > snapshot.index
   if (given === undefined) {
-    if (isWhole) return found.filter(isLater)
+    if (isComplete) return found.filter(isLater)
     throw misuse('some entries of the log are not in memory, and may have changed the members', FROM_DISK)
   }
   for (const { index } of given)
@@ -48,13 +48,13 @@ export function loggedMembers(
 /** @returns the changes in memory, and whether all entries after the snapshot are there */
 function inMemory(log: RaftLog, snapshotIndex: number): { found: MembersAt[]; isWhole: boolean } {
   const found: MembersAt[] = []
-  let isWhole = true
+  let isComplete = true
   for (let index = log.baseIndex + 1; index <= log.lastIndex;) {
     const entries = entriesAt(log, index)
     if (entries.length === 0) {
       // The missing entry may have replaced an earlier change, which then says nothing about the snapshot.
       if (index <= snapshotIndex) found.length = 0
-      else isWhole = false
+      else isComplete = false
       index++
     }
     for (const { data } of entries) {
@@ -63,7 +63,7 @@ function inMemory(log: RaftLog, snapshotIndex: number): { found: MembersAt[]; is
       index++
     }
   }
-  return { found, isWhole }
+  return { found, isWhole: isComplete }
 }
 
 function entriesAt(log: RaftLog, first: number) {

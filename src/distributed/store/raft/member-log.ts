@@ -498,9 +498,9 @@ export class MemberLog implements CommandLog {
   /** Each message starts a turn, and one read may bring many, so small portions alone do not keep the pauses short. */
   private settleOrRest(): boolean {
     if (this.applyTime >= APPLY_TIME) return this.applied === this.core.commitIndex
-    const began = this.now
+    const startedAt = this.now
     const isSettled = this.settle()
-    this.applyTime += this.now - began
+    this.applyTime += this.now - startedAt
     // The node's own timers also run between two reads. Virtual time never gets here, since it stands during work.
     if (this.applyTime >= APPLY_TIME) void this.rest()
     return isSettled

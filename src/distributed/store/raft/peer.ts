@@ -29,7 +29,7 @@ export class RaftPeer {
    * stored an entry written after the leader learned of the loss.
    */
   forgot = 0
-  wholeAt = 0
+  completeAt = 0
   /** The latest round when the loss was noticed. Replies to later rounds were sent after that. */
   private forgotRound = 0
   /** The incarnation (`forgot` value) of the last loss from which the member recovered. */
@@ -95,9 +95,9 @@ export class RaftPeer {
   }
 
   /** Records that the member restarted and lost data. */
-  forget(forgot: number, wholeAt: number, round: number): void {
+  forget(forgot: number, completeAt: number, round: number): void {
     this.forgot = forgot
-    this.wholeAt = wholeAt
+    this.completeAt = completeAt
     this.forgotRound = round
     this.match = 0
   }
@@ -112,7 +112,7 @@ export class RaftPeer {
    * entry or round from after the loss can show that; any other may have been sent before the loss.
    */
   hasAll({ isAccepted, index, round }: Appended): boolean {
-    return (isAccepted && index >= this.wholeAt) || (hasVote(this.forgot) && round > this.forgotRound)
+    return (isAccepted && index >= this.completeAt) || (hasVote(this.forgot) && round > this.forgotRound)
   }
 
   remember(): void {

@@ -32,10 +32,10 @@ export async function sendSnapshot(
   for await (const part of journal.readSnapshot()) {
     for (let at = 0; at < part.length && status === ReceiveStatus.RECEIVED;) {
       const bytes = part.slice(at, at + chunkBytes)
-      const began = clock.now()
+      const startedAt = clock.now()
       at += bytes.length
       status = await send(bytes, at === part.length, false)
-      const matching = (bytes.length * CHUNK_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - began)
+      const matching = (bytes.length * CHUNK_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - startedAt)
       chunkBytes = Math.max(CHUNK_BYTES_MIN, Math.min(CHUNK_BYTES_MAX, Math.floor(matching)))
     }
     if (status !== ReceiveStatus.RECEIVED) break

@@ -125,8 +125,10 @@ export class WitnessTalk {
       const isHeld = replication.reachedWith(holders) >= Math.max(since, this.firstIndex)
       return isHeld && replication.holders !== holders ? { ...reported, holders, isWhole: false } : null
     }
-    const isWhole = this.emptyAt !== null && since > this.emptyAt && leaving.length === 0
-    return isWhole && replication.isOnAllMembers(since) ? { ...reported, holders: voters, isWhole } : null
+    const isComplete = this.emptyAt !== null && since > this.emptyAt && leaving.length === 0
+    return isComplete && replication.isOnAllMembers(since)
+      ? { ...reported, holders: voters, isWhole: isComplete }
+      : null
   }
 
   /** @param answer - null if the device did not answer */
@@ -137,9 +139,9 @@ export class WitnessTalk {
     if (answer?.verdict === Verdict.EMPTY) this.emptyAt ??= this.self.log.lastIndex
     if (answer?.verdict === Verdict.YES) this.ready = this.number
     if (question.kind !== QuestionKind.HOLD) return
-    const { isWhole, last, holders } = question.hold
+    const { isWhole: isComplete, last, holders } = question.hold
     if (answer?.verdict !== Verdict.YES) this.restUntil = now + this.self.settings.heartbeat
-    else if (isWhole) this.emptyAt = null
+    else if (isComplete) this.emptyAt = null
     else if (last.subterm === this.members.witness?.since) this.replication.holders = holders
   }
 }

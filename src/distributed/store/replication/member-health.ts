@@ -43,16 +43,16 @@ export class MemberHealth {
   /** Call it about once a second. @param facts - null while the member reopens its log */
   sample(facts: MemberFacts | null, now: Instant): void {
     if (facts !== null && facts.committed > 0) this.due = [this.due?.[1] ?? facts.committed, facts.committed]
-    this.troubleAt(facts, now)
+    this.problemAt(facts, now)
   }
 
-  troubleAt(facts: MemberFacts | null, now: Instant): MemberTrouble | null {
-    const trouble = facts === null ? 'behind' : this.troubleIn(facts)
+  problemAt(facts: MemberFacts | null, now: Instant): MemberTrouble | null {
+    const trouble = facts === null ? 'behind' : this.problemIn(facts)
     this.countsAt = trouble === null ? null : (this.countsAt ?? after(now, milliseconds(this.graceMs)))
     return this.countsAt !== null && now >= this.countsAt ? trouble : null
   }
 
-  private troubleIn(facts: MemberFacts): MemberTrouble | null {
+  private problemIn(facts: MemberFacts): MemberTrouble | null {
     const { isWaiting, isListed, hasLeader, hasLost, applied, committed } = facts
     if (isWaiting) return 'waiting'
     if (!hasLeader) return isListed || hasLost || applied === 0 ? 'no-leader' : 'removed'

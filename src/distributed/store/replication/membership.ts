@@ -4,7 +4,7 @@ import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../rpc/channel/stream-channel.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
-import { isShutOut } from '../../rpc/server/gate.ts'
+import { isRefusedByGate } from '../../rpc/server/gate.ts'
 import { LeaderLost } from '../journal/command-log.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
@@ -28,7 +28,7 @@ import type { GroupKind } from './replicated-state.ts'
 const DEVICE_MS = 2_000
 const POLL_MS = 10
 
-export const NOWHERE: LeaderTold = { address: '', port: 0 }
+export const NO_ENDPOINT: LeaderTold = { address: '', port: 0 }
 
 const refuse = (reason: RefusalReason): never => {
   throw new StoreRefusal(reason)
@@ -67,11 +67,11 @@ export class ReplicaMembership {
 
   leader(): LeaderTold {
     try {
-      const { address, port } = this.replica().leader ?? NOWHERE
+      const { address, port } = this.replica().leader ?? NO_ENDPOINT
       return { address, port }
     } catch (error) {
       // The replica is being reopened.
-      if (error instanceof StoreRefusal) return NOWHERE
+      if (error instanceof StoreRefusal) return NO_ENDPOINT
       throw error
     }
   }
@@ -139,10 +139,10 @@ export class ReplicaMembership {
   private async setWitness(replica: Replica, endpoint: string): Promise<void> {
     if (endpoint === '') return this.enter(replica, { witness: null })
     const { clock } = this.host.runtime
-    const began = clock.now()
+    const startedAt = clock.now()
     const trouble = await replica.tryDevice(endpoint)
     // A new leader first waits for half an election timeout. A distant device needs the time of this probe again.
-    const waitMs = Math.max(DEVICE_MS, this.electionMs) + (clock.now() - began) / 1_000
+    const waitMs = Math.max(DEVICE_MS, this.electionMs) + (clock.now() - startedAt) / 1_000
     if (trouble === 'witness-unreachable') refuseUnreachable(trouble, rpcTransportOf(this.host))
     if (trouble !== null) refuse(trouble)
     await this.enter(replica, { witness: endpoint })
@@ -219,7 +219,7 @@ export class ReplicaMembership {
       })
       return await question(rpc)
     } catch (error) {
-      if (isShutOut(error)) refuse('member-closed')
+      if (isRefusedByGate(error)) refuse('member-closed')
       return refuseUnreachable('member-unreachable', rpcTransportOf(this.host))
     } finally {
       rpc?.close()

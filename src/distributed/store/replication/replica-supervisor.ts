@@ -152,7 +152,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   }
 
   get trouble(): MemberTrouble | null {
-    return this.memberHealth.troubleAt(this.replica?.facts ?? null, this.host.runtime.clock.now())
+    return this.memberHealth.problemAt(this.replica?.facts ?? null, this.host.runtime.clock.now())
   }
 
   protected override periodicWork(): void {

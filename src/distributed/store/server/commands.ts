@@ -20,7 +20,7 @@ interface Pending extends Proposal {
   /** Converts the command's result to the value that the caller awaits. */
   readonly answer: Answer<unknown>
   /** Whether the command may be retried after a refusal, as for locked keys; see `onRefused`. */
-  readonly isPatient: boolean
+  readonly isRetryable: boolean
   readonly resolve: (answer: unknown) => void
 }
 
@@ -32,7 +32,7 @@ export interface CommandsOptions {
   readonly time: { readonly clock: Clock; readonly timers: Timers }
   /** Called for each command that was not refused. It must not keep a change, whose object may be reused. */
   readonly onApplied: (command: Command, applied: Applied) => void
-  /** @returns a result that replaces the refusal of an `isPatient` command; null to keep the refusal */
+  /** @returns a result that replaces the refusal of an `isRetryable` command; null to keep the refusal */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
   /** Called after commands were applied. */
   readonly afterApply: (bytes: number) => void
@@ -57,10 +57,10 @@ export class Commands extends Proposals<Pending> {
 
   /**
    * Like `propose`, but `answer` selects the part of the result to return.
-   * @param isPatient - see {@link CommandsOptions.onRefused}
+   * @param isRetryable - see {@link CommandsOptions.onRefused}
    */
-  ask<T>(command: Command, answer: Answer<T>, isPatient: boolean): Promise<T> {
-    const answered = this.append(command, answer, isPatient)
+  ask<T>(command: Command, answer: Answer<T>, isRetryable: boolean): Promise<T> {
+    const answered = this.append(command, answer, isRetryable)
     this.log.decide()
     return answered
   }
@@ -107,14 +107,14 @@ export class Commands extends Proposals<Pending> {
   private append<T>(
     command: Command,
     answer: Answer<T>,
-    isPatient: boolean,
+    isRetryable: boolean,
     written: Uint8Array | null = null,
   ): Promise<T> {
     const data = written ?? this.xdr.view(commandXdr, command)
     const index = this.recordPosition(command, data)
     return new Promise((resolve, reject) => {
       const reported = resolve as Pending['resolve']
-      this.expect({ index, command, answer, isPatient, resolve: reported, reject }, data.length)
+      this.expect({ index, command, answer, isRetryable, resolve: reported, reject }, data.length)
     })
   }
 
@@ -130,7 +130,7 @@ export class Commands extends Proposals<Pending> {
     }
   }
 
-  protected applyOwn({ command, answer, isPatient, resolve, reject }: Pending): void {
+  protected applyOwn({ command, answer, isRetryable, resolve, reject }: Pending): void {
     const { state, onApplied, onRefused } = this.options
     try {
       if (command.kind === CommandKind.SEVERAL) return resolve(changeEach(state, command.several, onApplied))
@@ -138,7 +138,7 @@ export class Commands extends Proposals<Pending> {
       onApplied(command, applied)
       resolve(answer(applied))
     } catch (refusal) {
-      const instead = isPatient ? onRefused(command, refusal) : null
+      const instead = isRetryable ? onRefused(command, refusal) : null
       if (instead === null) reject(refusal)
       else resolve(instead)
     }

@@ -61,7 +61,7 @@ export class InternalAccess {
     const { connection } = context
     // The sender of a datagram is only a claim.
     if (connection === undefined) return false
-    if (this.isStranger(connection)) return false
+    if (this.isExternal(connection)) return false
     const { remote, local, stream } = connection
     for (const { address, isOutside } of forwardedClients.get(connection) ?? NO_CLIENTS)
       if (isOutside || !(isLoopback(address) || address === local.address || this.isMember(address)))
@@ -78,7 +78,7 @@ export class InternalAccess {
   }
 
   /** Whether the node makes this connection for a stranger at a published port. */
-  private isStranger(connection: CallConnection): boolean {
+  private isExternal(connection: CallConnection): boolean {
     if (!this.strangers.has(connection)) {
       const { remote, local } = connection
       const outside = relayedCallers.get(this.host.runtime)?.({ protocol: 'tcp', remote, local }) ?? null

@@ -33,14 +33,14 @@ export class LockWaits {
    */
   async retry<T>(refusal: unknown, action: () => Promise<T>): Promise<T> {
     const { clock } = this.time
-    const end = after(clock.now(), milliseconds(WAIT_MS))
+    const deadline = after(clock.now(), milliseconds(WAIT_MS))
     for (let last = refusal, { wakes } = this; ;) {
-      if (!isLocked(last) || clock.now() >= end) throw last
+      if (!isLocked(last) || clock.now() >= deadline) throw last
       // Do not pause if a decision came since the refusal: no further wake-up may follow.
       if (wakes === this.wakes) {
         if (this.waiting.size >= WAITING_MAX) throw last
         this.hurry()
-        await this.pause(end)
+        await this.pause(deadline)
       }
       wakes = this.wakes
       try {
@@ -51,7 +51,7 @@ export class LockWaits {
     }
   }
 
-  private pause(end: Instant): Promise<void> {
+  private pause(deadline: Instant): Promise<void> {
     return new Promise(resolve => {
       const { timers } = this.time
       const wake = (): void => {
@@ -60,7 +60,7 @@ export class LockWaits {
         resolve()
       }
       const timer = new Timer(wake)
-      timers.arm(timer, end)
+      timers.arm(timer, deadline)
       this.waiting.add(wake)
     })
   }

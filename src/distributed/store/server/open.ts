@@ -5,8 +5,8 @@ import { timersOf } from '../../../stack/machine/timers.ts'
 import type { RpcCaller, RpcCallOptions, RpcContext, RpcProcedure } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { signalOf } from '../client/abortable.ts'
+import { batching } from '../client/change-batcher.ts'
 import { StoreClient } from '../client/client.ts'
-import { gathering } from '../client/gathered.ts'
 import { writeSeveral } from '../protocol/several.ts'
 import { type ChangesRequest, StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
 import { StoreService } from './service.ts'
@@ -58,7 +58,7 @@ export async function openStore(folder: string, options: OpenStoreOptions = {}):
     return store.close()
   }
   const api = new StoreV1Client(caller)
-  const txn = gathering(
+  const txn = batching(
     change => api.txn(change),
     changes => api.changeAll(writeSeveral(changes)),
   )

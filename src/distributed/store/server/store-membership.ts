@@ -2,7 +2,7 @@
 import type { RefusalReason } from '../protocol/refusal.ts'
 import { MemberStage } from '../protocol/store-types.ts'
 import type { GroupService } from '../replication/group-service.ts'
-import { NOWHERE } from '../replication/membership.ts'
+import { NO_ENDPOINT } from '../replication/membership.ts'
 import type { Store } from './store.ts'
 
 export interface MembershipService extends GroupService {
@@ -23,7 +23,7 @@ export function aloneWith(store: () => Store, name: string): MembershipService {
     witnessSilent: false,
   }
   return {
-    leader: () => NOWHERE,
+    leader: () => NO_ENDPOINT,
     members: () => ({ cluster: store().cluster, name, ...none }),
     predecessors: () => store().predecessors,
     found: async () => 'one-node' satisfies RefusalReason,

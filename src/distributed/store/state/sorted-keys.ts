@@ -153,9 +153,9 @@ export class SortedKeys<T extends Keyed> {
     const result: PartialCount = { count: 0, next: null }
     let examined = 0
     const walk = (node: KeyNode<T>, hasStart: boolean, hasEnd: boolean): void => {
-      const isWhole = !hasStart && !hasEnd
+      const isComplete = !hasStart && !hasEnd
       const known = knownCount(node, revision)
-      if (known === 0 || (isWhole && known !== UNKNOWN)) {
+      if (known === 0 || (isComplete && known !== UNKNOWN)) {
         result.count += known
         return
       }
@@ -168,7 +168,7 @@ export class SortedKeys<T extends Keyed> {
           examined++
           if (this.existsAt(node.records[i]!, revision)) result.count++
         }
-      if (!isWhole || result.next !== null) return
+      if (!isComplete || result.next !== null) return
       node.pastRevision = revision
       node.pastExisting = result.count - before
     }

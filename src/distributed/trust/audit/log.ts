@@ -145,8 +145,9 @@ export class AuditLog implements Audit {
     const first = this.head.number + 1
     const isNewFile = files.firsts.length === 0 || files.size >= this.options.fileBytes
     const batch: Batch = { first, head: this.head, text: '', chains: new Set(isNewFile ? [] : this.chains) }
-    const keptFrom = [...files.firsts, first].slice(-this.options.files)[0]!
-    if (isNewFile && first > 1) this.add(batch, { action: ROTATED, detail: { keptFrom } }, self)
+    const firstRetained = [...files.firsts, first].slice(-this.options.files)[0]!
+    if (isNewFile && first > 1)
+      this.add(batch, { action: ROTATED, detail: { keptFrom: firstRetained } }, self)
     if (unwritten > 0) {
       const action = this.options.whenFull === 'refuse' ? 'audit.refused' : 'audit.lost'
       this.add(batch, { action, detail: { entries: unwritten } }, self)
@@ -166,7 +167,7 @@ export class AuditLog implements Audit {
     for (const [at, { resolve }] of taken.entries()) resolve(firstTaken + at)
     if (isNewFile)
       await files
-        .removeBefore(keptFrom)
+        .removeBefore(firstRetained)
         .catch(error => this.options.onEvent('error', 'audit.not-removed', (error as Error).message))
   }
 

@@ -282,7 +282,7 @@ class Verifier {
 
   private faultOfEnds(): AuditFault | null {
     const { first, head } = this.report
-    const { isWhole, head: known } = this.options
+    const { isWhole: isComplete, head: known } = this.options
     const fault = (kind: AuditFault['kind'], entry: number, text: string): AuditFault => ({
       kind,
       entry,
@@ -290,7 +290,7 @@ class Verifier {
       place: null,
     })
     if (first === 0) return fault('removed', this.expected ?? 1, 'the copy has no entries')
-    if (isWhole && first > this.keptFrom)
+    if (isComplete && first > this.keptFrom)
       return fault('removed', this.keptFrom, `the node keeps it, but the copy begins with entry ${first}`)
     if (known !== undefined && known.number > head.number)
       return fault(

@@ -8,7 +8,7 @@ export const UNTRUSTED = 'untrusted comment: '
 export const ED25519 = 'Ed'
 export const KEY_ID_BYTES = 8
 const PUBLIC_KEY_BYTES = 2 + KEY_ID_BYTES + 32
-const KEY_WORD = /^RW[A-Za-z0-9+/]{54}$/
+const KEY_SEGMENT = /^RW[A-Za-z0-9+/]{54}$/
 
 export const linesOf = (text: string): string[] => text.trimEnd().split(/\r?\n/)
 
@@ -38,7 +38,7 @@ export function parseKeyWord(text: string, name: string): string {
 /** @param given - a public key, or the path of its file from `directory` @throws StackError */
 export function readKeyWord(given: string, directory: string): string {
   const path = resolve(directory, given)
-  if (KEY_WORD.test(given) || (given.startsWith('RW') && !existsSync(path)))
+  if (KEY_SEGMENT.test(given) || (given.startsWith('RW') && !existsSync(path)))
     return parseKeyWord(given, `"${given}"`)
   return parseKeyWord(readTextFile(path), path)
 }

@@ -44,10 +44,10 @@ const EVIDENCE: Readonly<Record<AuditProof, string>> = {
 
 function copyOf({ args }: Invocation): { files: AuditCopyFile[]; isWhole: boolean } {
   const given = args.list('LOG')
-  const isWhole = statSync(given[0]!, { throwIfNoEntry: false })?.isDirectory() === true
-  if (isWhole && given.length > 1)
+  const isComplete = statSync(given[0]!, { throwIfNoEntry: false })?.isDirectory() === true
+  if (isComplete && given.length > 1)
     throw new UsageError('each directory is a log of its own', 'name one at a time')
-  const paths = isWhole
+  const paths = isComplete
     ? readdirSync(given[0]!)
         .filter(name => firstEntryOf(name) !== null)
         .sort()
@@ -61,7 +61,7 @@ function copyOf({ args }: Invocation): { files: AuditCopyFile[]; isWhole: boolea
     name: basename(path),
     read: () => readFileBytes(path, { maxBytes: AUDIT_FILE_BYTES_MAX }),
   }))
-  return { files, isWhole }
+  return { files, isWhole: isComplete }
 }
 
 function entryText({ number, time, by, proof, action, detail = {} }: AuditEntry): string {
@@ -149,10 +149,15 @@ export const auditVerify: CommandRun = async invocation => {
   const [root, head] = [args.string('root'), args.string('head')]
   if (root === undefined)
     throw new UsageError('the root certificate is missing', 'give one that you trust: --root root.crt')
-  const { files, isWhole } = copyOf(invocation)
+  const { files, isWhole: isComplete } = copyOf(invocation)
   const known = head === undefined ? undefined : knownHead(head)
   const revocations = args.strings('revoked').flatMap(file => parseRevocationLists(readPemOrDer(file), file))
-  const report = verifyAudit(files, { roots: readCertificates(root), head: known, isWhole, revocations })
+  const report = verifyAudit(files, {
+    roots: readCertificates(root),
+    head: known,
+    isWhole: isComplete,
+    revocations,
+  })
   out.report(report, reportText(report, known))
   return report.fault === null && report.revoked.after === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }

@@ -165,14 +165,14 @@ function armOf(mode: ForwardingMode): Arm {
     signal?.throwIfAborted()
     let count = 0
     const start = performance.now()
-    let spent = 0
-    while (spent < seconds * 1_000) {
+    let elapsed = 0
+    while (elapsed < seconds * 1_000) {
       router!.pass()
       count += CONNECTIONS
-      spent = performance.now() - start
+      elapsed = performance.now() - start
     }
     await new Promise<void>(resolve => setImmediate(resolve))
-    return (count / spent) * 1_000
+    return (count / elapsed) * 1_000
   }
   return {
     name: mode,

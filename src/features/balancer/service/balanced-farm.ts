@@ -233,10 +233,10 @@ export class BalancedFarm {
     const endpoint = { address: backend.address, port: backend.port || ports[0]! }
     this.asked.add(key)
     const chosen: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
-    const began = this.host.runtime.clock.now()
+    const startedAt = this.host.runtime.clock.now()
     const finding = await examine(this.host, chosen, endpoint, checkMs).catch((): CheckResult => 'silent')
     this.asked.delete(key)
-    const ms = (this.host.runtime.clock.now() - began) / 1_000
+    const ms = (this.host.runtime.clock.now() - startedAt) / 1_000
     if (finding === 'well') this.checkedMs.set(key, Math.min(ms, 2 * (this.checkedMs.get(key) ?? ms) + 1))
     if (finding === 'well' && chosen !== check) this.refused.delete(key)
     if (!this.isClosed) this.answered(backend, finding)

@@ -279,7 +279,7 @@ const options = v.pipe(
   ),
 )
 
-function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }: NodeOutline): string | null {
+function problemIn(farms: readonly FarmConfig[], { kind, forwarding, services }: NodeOutline): string | null {
   const taken = new Set<string>()
   for (const { address, ports, protocol, service } of farms) {
     if (service !== null && services['names'] === null)
@@ -324,7 +324,7 @@ export const balancer = declareClusterService({
     return { farms, store: { ...given, addresses: store, port } }
   },
   check({ farms }, node) {
-    const message = mistakeIn(farms, node)
+    const message = problemIn(farms, node)
     return message === null ? null : { message }
   },
   async start(given, { host, network, find, store, warn }) {

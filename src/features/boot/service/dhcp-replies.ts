@@ -103,7 +103,7 @@ function subnetsFor(
   const witnesses = relay !== 0 ? [relay] : client !== 0 && !isBroadcast ? [client] : addresses
   const all = subnets.filter(({ prefix }) => witnesses.some(address => isIn(prefix, address)))
   for (const subnet of all) for (const address of [relay, ...addresses]) subnet.reserve(address)
-  const home = all.find(one => one.isHomeOf(mac, nowMs))
+  const home = all.find(one => one.hasFixedAddress(mac, nowMs))
   return home ? [home] : all.sort((a, b) => Number(b.knows(mac)) - Number(a.knows(mac)))
 }
 
@@ -114,7 +114,9 @@ const serverIn = ({ prefix }: SubnetLeases, { own }: DhcpArrival): number =>
 function offerReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArrival): DhcpOutcome {
   const { mac, requested } = message
   const subnets = subnetsFor(setup, message, arrival)
-  const held = subnets.find(one => one.fixed.has(mac) && !one.isHomeOf(mac, arrival.nowMs))?.fixed.get(mac)
+  const held = subnets
+    .find(one => one.fixed.has(mac) && !one.hasFixedAddress(mac, arrival.nowMs))
+    ?.fixed.get(mac)
   const see = 'see "putnext boot leases"'
   if (held !== undefined)
     setup.warn(
@@ -186,7 +188,7 @@ function judgeRequest(
   // An unknown client may have its lease from another server. One that renews an address of our pool has it from us.
   const isOurs = server !== 0 || subnet.knows(mac) || (client !== 0 && subnet.isInRange(address))
   if (!isOurs) return 'ignored'
-  return subnet.mayHave(mac, address, nowMs) ? 'granted' : 'refused'
+  return subnet.mayLease(mac, address, nowMs) ? 'granted' : 'refused'
 }
 
 /** Completes a reply with the settings of the subnet and of the machine. */

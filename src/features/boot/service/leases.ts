@@ -59,12 +59,12 @@ export class SubnetLeases {
   }
 
   /** True if the client has a fixed address that no other client holds. Otherwise it gets one from a pool. */
-  isHomeOf(mac: string, nowMs: number): boolean {
+  hasFixedAddress(mac: string, nowMs: number): boolean {
     return this.fixed.has(mac) && this.isFreeFor(mac, this.fixed.get(mac)!, nowMs)
   }
 
-  mayHave(mac: string, address: number, nowMs: number): boolean {
-    if (this.isHomeOf(mac, nowMs)) return address === this.fixed.get(mac)
+  mayLease(mac: string, address: number, nowMs: number): boolean {
+    if (this.hasFixedAddress(mac, nowMs)) return address === this.fixed.get(mac)
     return this.isInRange(address) && !this.reserved.has(address) && this.isFreeFor(mac, address, nowMs)
   }
 
@@ -76,9 +76,14 @@ export class SubnetLeases {
   /** Reserves an address for a client. @returns 0 if none is free */
   offer(mac: string, requested: number, nowMs: number): number {
     const own = this.byMac.get(mac)
-    const wishes = [this.fixed.get(mac), own?.address, this.byAddress.has(requested) ? undefined : requested]
+    const preferred = [
+      this.fixed.get(mac),
+      own?.address,
+      this.byAddress.has(requested) ? undefined : requested,
+    ]
     const address =
-      wishes.find(one => one !== undefined && this.mayHave(mac, one, nowMs)) ?? this.longestFree(mac, nowMs)
+      preferred.find(one => one !== undefined && this.mayLease(mac, one, nowMs)) ??
+      this.longestFree(mac, nowMs)
     if (address === 0 || (own?.address === address && own.untilMs >= nowMs + OFFER_MS)) return address
     const state = own?.address === address ? own.state : 'offered'
     this.enter({ address, mac, state, untilMs: nowMs + OFFER_MS, hostName: own?.hostName ?? '' })
@@ -90,7 +95,7 @@ export class SubnetLeases {
     let oldest: AddressLease | null = null
     for (let i = 0; i < this.pool.count; i++) {
       const address = (this.pool.first + i) | 0
-      if (!this.mayHave(mac, address, nowMs)) continue
+      if (!this.mayLease(mac, address, nowMs)) continue
       const lease = this.byAddress.get(address)
       if (lease === undefined || lease.state === 'offered') return address
       if (oldest === null || lease.untilMs < oldest.untilMs) oldest = lease
@@ -98,7 +103,7 @@ export class SubnetLeases {
     return oldest?.address ?? 0
   }
 
-  /** The caller has checked {@link mayHave}. */
+  /** The caller has checked {@link mayLease}. */
   bind(mac: string, address: number, hostName: string, nowMs: number): void {
     this.enter({ address, mac, state: 'bound', untilMs: nowMs + this.config.lease, hostName })
     this.changes++

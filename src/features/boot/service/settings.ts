@@ -82,7 +82,7 @@ export function rangeOf(pool: string | undefined): { readonly first: number; rea
 export const subnetsOf = ({ dhcp }: BootConfig): readonly SubnetConfig[] =>
   typeof dhcp === 'object' ? dhcp : []
 
-function subnetsMistake(subnets: readonly SubnetConfig[]): string | null {
+function subnetsProblem(subnets: readonly SubnetConfig[]): string | null {
   for (const [at, { subnet, pool, router }] of subnets.entries()) {
     const prefix = wordPrefixOf(subnet)!
     const { first, count } = rangeOf(pool)
@@ -102,7 +102,7 @@ function subnetsMistake(subnets: readonly SubnetConfig[]): string | null {
     : null
 }
 
-function machinesMistake(config: BootConfig, node: string): string | null {
+function machinesProblem(config: BootConfig, node: string): string | null {
   const subnets = subnetsOf(config).map(({ subnet }) => wordPrefixOf(subnet)!)
   const owners = new Map<string, string>()
   for (const [name, { mac, address }] of Object.entries(config.machines)) {
@@ -118,7 +118,7 @@ function machinesMistake(config: BootConfig, node: string): string | null {
 }
 
 export function bootProblem(config: BootConfig, node: { readonly name: string }): OptionProblem | null {
-  const [dhcp, machines] = [subnetsMistake(subnetsOf(config)), machinesMistake(config, node.name)]
+  const [dhcp, machines] = [subnetsProblem(subnetsOf(config)), machinesProblem(config, node.name)]
   if (dhcp !== null) return { key: 'dhcp', message: dhcp }
   return machines === null ? null : { key: 'machines', message: machines }
 }

@@ -42,9 +42,9 @@ export async function checkAssignment(
     if (config.filter !== undefined) await checkFilter(config.filter, directory)
     return null
   }
-  const mistakes = await checkOwnServices(features, config.services, directory, config.signing)
-  if (mistakes.length > 0) {
-    const lines = mistakes.map(({ path, message }) => `${path.join('.')}: ${message}`)
+  const problems = await checkOwnServices(features, config.services, directory, config.signing)
+  if (problems.length > 0) {
+    const lines = problems.map(({ path, message }) => `${path.join('.')}: ${message}`)
     throw new StackError('ERR_BAD_CONFIG', lines.join('\n'))
   }
   await checkNodeFiles(features, config, directory)

@@ -18,10 +18,10 @@ import type { ManagedNode } from './node-parts.ts'
 
 const PROBLEMS_MAX = 16
 /** Longest sentence in a report, in characters. */
-const SENTENCE_MAX = 1_000
+const MESSAGE_MAX = 1_000
 
 export const shortened = (text: string): string =>
-  text.length <= SENTENCE_MAX ? text : `${text.slice(0, SENTENCE_MAX - 1)}…`
+  text.length <= MESSAGE_MAX ? text : `${text.slice(0, MESSAGE_MAX - 1)}…`
 
 /** Time for which a crash is reported, in ms. */
 const CRASH_MS = 3_600_000

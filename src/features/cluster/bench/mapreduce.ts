@@ -93,9 +93,9 @@ function shellArm(
     isRival: true,
     parts: [],
     run: async ({ signal }) => {
-      const began = performance.now()
+      const startedAt = performance.now()
       await command(setup, 'sh', ['-c', `${program} > ${name}`], signal)
-      const seconds = (performance.now() - began) / 1_000
+      const seconds = (performance.now() - startedAt) / 1_000
       check(readFileSync(join(setup.folder, name), 'utf8').trimEnd().split('\n'))
       return { [RATE]: TEXT_BYTES / MIB / seconds }
     },
@@ -137,9 +137,9 @@ function nodesArm(name: string, title: string, setup: BenchSetup, check: (lines:
     // Run one job first, so that the nodes have compiled their code.
     begin: () => job().then(() => delay(SETTLE_MS)),
     run: async ({ signal }) => {
-      const began = performance.now()
+      const startedAt = performance.now()
       const own = await job(signal)
-      const seconds = (performance.now() - began) / 1_000
+      const seconds = (performance.now() - startedAt) / 1_000
       const parts = readdirSync(output).filter(file => file.startsWith('part-'))
       check(parts.flatMap(file => readFileSync(join(output, file), 'utf8').trimEnd().split('\n')))
       await delay(SETTLE_MS)

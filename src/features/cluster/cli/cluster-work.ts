@@ -19,7 +19,7 @@ import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { followedStore, storeCallerOf } from '../../shared/cli/remote/node-store.ts'
 import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
-import { findSoon } from '../../shared/cli/remote/young-node.ts'
+import { findSoon } from '../../shared/cli/remote/starting-node.ts'
 import type { ProductStatus } from '../../shared/product-types.ts'
 
 /** Maximum pieces of work listed per member. */
@@ -130,7 +130,7 @@ function formatClusterReport(
   const lines = [`${name}: view ${view}, ${master === null ? 'no master' : `master ${master}`}`]
   if (members.length > 0) lines.push(tableText(members.map(rowOf), width, { hasHead: false }))
   for (const { name: member, troubles = [] } of members)
-    for (const trouble of troubles) lines.push(`${member} is unhealthy: ${trouble}`)
+    for (const problem of troubles) lines.push(`${member} is unhealthy: ${problem}`)
   for (const [group, member] of Object.entries(delegates))
     lines.push(`${member} assigns the work of ${group}`)
   if (waiting.length > 0) lines.push(`no member does ${listOf(waiting)}`)

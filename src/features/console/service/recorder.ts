@@ -8,7 +8,7 @@ import type { AuditDetail } from '../../../stack/transport/audit.ts'
 import type { ConsoleClient } from './client.ts'
 
 /** Total size and number of the transcripts that are kept. */
-const KEPT_BYTES = 1024 ** 3
+const RETAINED_BYTES_MAX = 1024 ** 3
 const RETAINED_FILES = 10_000
 /** Suffix of a transcript whose hash is not in the audit log yet. */
 const UNSEALED = '.open'
@@ -90,7 +90,7 @@ export class ConsoleRecorder {
   private async keep(file: string, bytes: number): Promise<void> {
     this.current.push({ file, bytes })
     this.keptBytes += bytes
-    while (this.keptBytes > KEPT_BYTES || this.current.length > RETAINED_FILES) {
+    while (this.keptBytes > RETAINED_BYTES_MAX || this.current.length > RETAINED_FILES) {
       const oldest = this.current.shift()!
       this.keptBytes -= oldest.bytes
       this.note('deleted', { file: oldest.file })

@@ -6,7 +6,7 @@ import { ELECTION_PORT, MEMBERS_MAX, NOMINATION_MS } from '../../../distributed/
 import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
 import { byName, from, ipAddress, portOption, wholeNumber } from '../../../node/services/options.ts'
 
-const PATIENCE = 'must be 100 to 60000 milliseconds'
+const TIMEOUT_RULE = 'must be 100 to 60000 milliseconds'
 const NAME_MAX = 63
 
 const settings = v.pipe(
@@ -41,7 +41,7 @@ const settings = v.pipe(
       ),
     ),
     patienceMs: v.pipe(
-      v.optional(wholeNumber(100, 60_000, PATIENCE), NOMINATION_MS),
+      v.optional(wholeNumber(100, 60_000, TIMEOUT_RULE), NOMINATION_MS),
       v.description(
         `Time to collect nominations, in milliseconds (${NOMINATION_MS}). Use at least eight times the ` +
           'delay of a message',

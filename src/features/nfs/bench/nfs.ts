@@ -112,9 +112,9 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
   ): Promise<Readonly<Record<string, number>>> => {
     await memory.release(atEnd(client, user))
     const before = [processorMs('self').children, processorMs(server.pid).own] as const
-    const began = performance.now()
+    const startedAt = performance.now()
     await copy(from, to, signal)
-    const ms = performance.now() - began
+    const ms = performance.now() - startedAt
     const perGb = 1e9 / bytes
     return {
       [`MB/s ${doing}`]: bytes / 1_000 / ms,

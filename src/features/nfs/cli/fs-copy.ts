@@ -52,13 +52,13 @@ export const fsCopy: CommandRun = invocation => {
 }
 
 function progressOn(out: Output): (progress: CopyProgress) => void {
-  const began = performance.now()
-  let shownAt = began
+  const startedAt = performance.now()
+  let shownAt = startedAt
   return ({ files, bytes, path }) => {
     const now = performance.now()
     if (now - shownAt < EVERY_MS) return
     shownAt = now
-    const speed = sizeText((bytes * 1_000) / (now - began))
+    const speed = sizeText((bytes * 1_000) / (now - startedAt))
     out.progress(`${counted(files, 'file')}, ${sizeText(bytes)}, ${speed}/s: ${path}`)
   }
 }

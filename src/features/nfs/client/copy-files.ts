@@ -22,7 +22,7 @@ export interface CopyOptions {
   readonly signal?: AbortSignal
 }
 
-interface Seat {
+interface CopyDestination {
   readonly parent: Item<unknown>
   /** Name of the copy; null puts a directory's contents directly into `parent`. */
   readonly name: string | null
@@ -92,7 +92,7 @@ async function copyItem(
         hint: 'to copy what it says, write that to the target: putnext fs put URL <PATH',
       },
     )
-  const { parent, name } = await seatOf(target, item, lastName(source.path))
+  const { parent, name } = await destinationOf(target, item, lastName(source.path))
   const copy = new Copy(source.tree, target.tree, options.onProgress, options.signal, options.preserve)
   return copy.run(item, parent, name)
 }
@@ -112,7 +112,11 @@ export function endOf(location: CopyPlace, other: CopyPlace): EndAt {
 }
 
 /** @returns where the copy goes */
-async function seatOf({ tree, path }: EndAt, item: Item<unknown>, ownName: string): Promise<Seat> {
+async function destinationOf(
+  { tree, path }: EndAt,
+  item: Item<unknown>,
+  ownName: string,
+): Promise<CopyDestination> {
   const existing = await tree.find(path)
   if (existing?.type === 'directory')
     return { parent: existing, name: ownName === '.' ? null : nameFrom(ownName, item) }

@@ -24,11 +24,11 @@ import { nfsTimeOf } from '../service/attributes.ts'
 import { betweenHoles, dataAfter } from '../service/file/holes.ts'
 import { alike, fromWireName, isVague, toWireName } from '../service/protocol/names.ts'
 import type { Nfstime3 } from '../service/protocol/nfs3-types.ts'
+import { consistentBytes } from './consistent-bytes.ts'
 import { noFile } from './failure.ts'
 import type { FileType } from './file-stat.ts'
 import { inheritOwner } from './ownership.ts'
 import { draftName } from './replacing.ts'
-import { steadyBytes } from './steady-bytes.ts'
 import {
   type CopySlot,
   danglingLink,
@@ -120,7 +120,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
       itemOf(location, name, await explained(location, file.stat(BIG)))
     try {
       const opened = await stat()
-      yield* steadyBytes(path, opened, () => chunksOf(file, opened, keeps), stat)
+      yield* consistentBytes(path, opened, () => chunksOf(file, opened, keeps), stat)
     } finally {
       await file.close()
     }

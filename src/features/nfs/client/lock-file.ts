@@ -69,7 +69,7 @@ export async function lockFile(
     const key = LOCKS + location
     const value = xdr.encode(storedLockXdr, { format: 1, lock: { address, machine, isGranted: false } })
     const since = await lease.store.put(key, value, { lease: lease.holder.lease })
-    const end = after(time.clock.now(), milliseconds(GRANT_MS))
+    const deadline = after(time.clock.now(), milliseconds(GRANT_MS))
     for await (const { changes } of store.watch(key, since, { progressMs: 1_000 })) {
       lease.check()
       options.signal?.throwIfAborted()
@@ -77,7 +77,7 @@ export async function lockFile(
         ({ now }) => now.createRevision !== 0n && xdr.decode(storedLockXdr, now.value).lock.isGranted,
       )
       if (isGranted) break
-      if (time.clock.now() >= end)
+      if (time.clock.now() >= deadline)
         throw new StackError('ERR_TIMED_OUT', `no file server has locked ${location}`, {
           hint: 'look whether it exports that, uses this store, and runs',
         })

@@ -3,12 +3,12 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { fromWireName } from '../service/protocol/names.ts'
 import { Ftype3 } from '../service/protocol/nfs3-types.ts'
+import { consistentBytes, type SourceState } from './consistent-bytes.ts'
 import { endsWith, isStatus } from './failure.ts'
 import { statOf } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
 import { replaceByDraft, replaceFile } from './replacing.ts'
-import { type SourceState, steadyBytes } from './steady-bytes.ts'
 import {
   type CopySlot,
   danglingLink,
@@ -83,7 +83,7 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
           throw error
         },
       )
-    yield* steadyBytes(path, file, () => this.read(file, keeps), stat)
+    yield* consistentBytes(path, file, () => this.read(file, keeps), stat)
   }
 
   private async *read(

@@ -7,14 +7,14 @@ import { portProblem } from '../../../distributed/rpc/client/privileged-port.ts'
 import type { ChannelSource } from '../../../distributed/rpc/index.ts'
 import { RpcError } from '../../../distributed/rpc/outcome.ts'
 import { rpcbindLookup } from '../../../distributed/rpc/rpcbind/client.ts'
-import { isShutOut } from '../../../distributed/rpc/server/gate.ts'
+import { isRefusedByGate } from '../../../distributed/rpc/server/gate.ts'
 import { callName } from '../../../stack/base/call-name.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import { MountV3Client } from '../service/protocol/mount3-types.ts'
 import { NfsV3Client } from '../service/protocol/nfs3-types.ts'
-import { PatientCaller, type WaitReason } from './patience.ts'
+import { RetryingCaller, type WaitReason } from './retrying-caller.ts'
 
 const NFS = 100_003
 const MOUNT = 100_005
@@ -75,7 +75,7 @@ export class ServerLink {
   readonly options: FilesOptions
   private readonly clients = new Set<RpcClient>()
   private nextPort: number
-  private nfs: Promise<PatientCaller> | null = null
+  private nfs: Promise<RetryingCaller> | null = null
 
   private constructor(host: SocketHost, address: string, port: number | null, options: FilesOptions) {
     this.host = forOtherSystems(host)
@@ -110,12 +110,12 @@ export class ServerLink {
   }
 
   /** The caller for NFS, connected on first use. @throws RpcError if no server is there */
-  caller(): Promise<PatientCaller> {
+  caller(): Promise<RetryingCaller> {
     this.nfs ??= this.connect(NFS, this.port).then(
       client => {
         const { patienceMs = TIMEOUT_MS, signal, onWaiting } = this.options
         const { name } = this
-        return new PatientCaller(client, this.host.runtime, { name, patienceMs, signal, onWaiting })
+        return new RetryingCaller(client, this.host.runtime, { name, patienceMs, signal, onWaiting })
       },
       error => {
         this.nfs = null
@@ -184,7 +184,7 @@ export class ServerLink {
     const call = error instanceof RpcError ? error : null
     const denied = call?.outcome === 'answered' ? call.detail : undefined
     const hint =
-      error.code === 'ERR_NOT_FOUND' || denied !== undefined || isShutOut(error)
+      error.code === 'ERR_NOT_FOUND' || denied !== undefined || isRefusedByGate(error)
         ? error.hint
         : 'check the address, and that an NFS server runs there; its port can be named'
     // The connection was established, but no valid reply arrived.
@@ -242,4 +242,4 @@ export class ServerLink {
   }
 }
 
-export const nfsOf = (caller: PatientCaller): NfsV3Client => new NfsV3Client(caller)
+export const nfsOf = (caller: RetryingCaller): NfsV3Client => new NfsV3Client(caller)

@@ -22,7 +22,7 @@ import {
   TimeHow,
 } from '../service/protocol/nfs3-types.ts'
 import { FilesError, isStatus, UnknownChange, withChange } from './failure.ts'
-import type { PatientCaller } from './patience.ts'
+import type { RetryingCaller } from './retrying-caller.ts'
 import { nfsOf } from './server-link.ts'
 import type { FileTimes } from './tree.ts'
 
@@ -65,10 +65,10 @@ export class Volume {
   readonly writeBytes: number
   /** Temporary files that could not be removed while the server was unreachable. */
   readonly drafts: { readonly dir: NfsFh3; readonly name: string }[] = []
-  private readonly caller: PatientCaller
+  private readonly caller: RetryingCaller
   private hasAcls = true
 
-  private constructor(name: string, root: NfsFh3, caller: PatientCaller, { rtmax, wtmax }: FSINFO3resok) {
+  private constructor(name: string, root: NfsFh3, caller: RetryingCaller, { rtmax, wtmax }: FSINFO3resok) {
     this.name = name
     this.root = root
     this.caller = caller
@@ -78,7 +78,7 @@ export class Volume {
   }
 
   /** @param root - root handle from the MOUNT protocol */
-  static async open(name: string, root: NfsFh3, caller: PatientCaller, hasAcls = true): Promise<Volume> {
+  static async open(name: string, root: NfsFh3, caller: RetryingCaller, hasAcls = true): Promise<Volume> {
     const answer = await caller.answered(() => nfsOf(caller).fsinfo({ fsroot: root }))
     if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, name)
     const volume = new Volume(name, root, caller, answer.resok)

@@ -161,6 +161,6 @@ function guardOf(lease: Lease, locks: FileLocks, isLost: () => boolean): Guard {
       if (isLost()) throw new NfsFailure(Nfsstat3.NFS3ERR_JUKEBOX)
     },
     needsPaths: () => locks.isUsed,
-    admitChange: (exported, path, isWhole, context) => locks.admit(exported, path, isWhole, context),
+    admitChange: (exported, path, isComplete, context) => locks.admit(exported, path, isComplete, context),
   }
 }

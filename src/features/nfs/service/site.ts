@@ -36,8 +36,8 @@ export interface Guard {
   needsPaths?(): boolean
   /** @throws NfsFailure */
   admit(exported: Exported): void
-  /** @throws NfsFailure @param isWhole - everything below the path is moved or removed too */
-  admitChange(exported: Exported, path: ExportPath, isWhole: boolean, context: RpcContext): void
+  /** @throws NfsFailure @param isComplete - everything below the path is moved or removed too */
+  admitChange(exported: Exported, path: ExportPath, isComplete: boolean, context: RpcContext): void
 }
 
 const NAME_BYTES_MAX = 255
@@ -132,16 +132,16 @@ export class CallTarget {
   /**
    * Checks that a change is allowed. Call it directly before each change, after any waiting.
    * @param name - the entry of this directory that changes, if any
-   * @param isWhole - everything below it is moved or removed too
+   * @param isComplete - everything below it is moved or removed too
    * @throws NfsFailure
    */
-  needChangeable(name?: string, isWhole = false): void {
+  needChangeable(name?: string, isComplete = false): void {
     const { exported, site } = this
     const path = name === undefined || this.path === null ? this.path : [...this.path, name]
     if (exported.isReadOnly || exported.isFrozen(path, this.isFrozen))
       throw new NfsFailure(Nfsstat3.NFS3ERR_ROFS)
     site.guard.admit(exported)
-    site.guard.admitChange(exported, path, isWhole, this.context)
+    site.guard.admitChange(exported, path, isComplete, this.context)
   }
 
   /**

@@ -21,10 +21,16 @@ import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { ACTIVE_KEY, CANDIDATES, LOADING_KEY, STORE_IS_LOADING } from '../../centre/service/server/keys.ts'
 import type { Backup, BackupSource } from './backup.ts'
-import { holdLeasesBack, restoreLeasedKeys } from './former-holders.ts'
+import { restoreLeasedKeys, suspendGrants } from './former-holders.ts'
 import { allKeys, committedKeys, refuseIfUnsettled, type SavedKey, ttlIn } from './keys.ts'
 import { type LeasedKey, withTtls } from './leased-keys.ts'
-import { cannotSucceed, identityOf, predecessorsFor, unseenRevision, whyUnsupported } from './succession.ts'
+import {
+  cannotSucceed,
+  identityOf,
+  predecessorsFor,
+  unseenRevision,
+  unsupportedReason,
+} from './succession.ts'
 
 /** Show progress once a copy takes longer than this many ms. */
 const SHOWN_MS = 1_000
@@ -126,7 +132,7 @@ async function waitForHolders(
   ttlMs: number,
   out: CopyLog,
 ): Promise<void> {
-  const heldMs = await holdLeasesBack(api, backup.leased, ttlMs)
+  const heldMs = await suspendGrants(api, backup.leased, ttlMs)
   if (heldMs > 0)
     out.note(`new leases wait for ${Math.ceil(heldMs / 1_000)} s, until former holders have stopped`)
   else if (ttlMs > 0)
@@ -240,7 +246,7 @@ async function refuseIfUsed(store: StoreClient): Promise<void> {
 async function jump(store: StoreClient, backup: Backup, out: CopyLog): Promise<bigint> {
   const own = await revisionOf(store)
   const revision = unseenRevision(own, backup.revision)
-  const reason = await whyUnsupported(Promise.resolve(store.api.jump!(revision)))
+  const reason = await unsupportedReason(Promise.resolve(store.api.jump!(revision)))
   if (reason === null) return revision
   out.warn(
     `revisions may be lower than those that clients know, so restart programs that watch this store: ${reason}`,
@@ -262,7 +268,7 @@ async function beginSuccession(
   const { id } = await identityOf(api)
   const named = succeeds === 'none' ? [] : [...succeeds, ...stores]
   const ids = predecessorsFor(id, named)
-  const reason = await whyUnsupported(api.succeed([]))
+  const reason = await unsupportedReason(api.succeed([]))
   if (reason !== null && succeeds !== 'none' && succeeds.some(one => one !== id)) throw cannotSucceed(reason)
   const refused = 'running programs and nodes that used another store refuse this one'
   const remedy = (ids: string): string => `"putnext kv id NODE --succeeds ${ids}"`

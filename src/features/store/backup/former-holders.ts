@@ -28,7 +28,7 @@ const BATCH_BYTES = 1024 * 1024
 const REWRITTEN = [NAMES, 'member/', 'service/', 'centre/', 'nfs-lock/', 'nfs-callers/']
 
 /** @returns for how long the store grants no lease, in ms; 0 if it cannot do that: it is kept in etcd, or its leader is too old */
-export async function holdLeasesBack(
+export async function suspendGrants(
   api: StoreV1Client,
   leased: readonly LeasedKey[],
   unsavedTtlMs: number,

@@ -38,7 +38,7 @@ export const unseenRevision = (...known: readonly bigint[]): bigint =>
   BigInt(Math.max(Date.now() * 1_000, ...known.map(revision => Number(revision) + JUMP_MIN)))
 
 /** @returns null if the call succeeded; the reason if this store cannot do it @throws StoreRefusal for other refusals */
-export async function whyUnsupported(call: Promise<string>): Promise<string | null> {
+export async function unsupportedReason(call: Promise<string>): Promise<string | null> {
   const refusal = await call
   if (refusal === '') return null
   if (UNSUPPORTED.has(refusal)) return new StoreRefusal(refusal).message
@@ -60,7 +60,7 @@ export async function addPredecessors(api: StoreV1Client, ids: readonly bigint[]
   const all = predecessorsFor(id, [...ids, ...predecessors])
   if (all.every(one => predecessors.includes(one))) return
   const run = async (call: Promise<string>): Promise<void> => {
-    const reason = await whyUnsupported(call)
+    const reason = await unsupportedReason(call)
     if (reason !== null) throw cannotSucceed(reason)
   }
   // A jump discards the history, so check first that the store can record the list.

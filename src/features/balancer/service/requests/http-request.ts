@@ -43,7 +43,7 @@ export class HttpRequest {
   /** The head for the backend. */
   readonly text: string
   /** Whether the client may send another request on its connection. */
-  readonly isKept: boolean
+  readonly isKeepAlive: boolean
   readonly upgrades: boolean
   /** Whether the rest of the connection is relayed to one backend without being parsed. */
   readonly isTunnel: boolean
@@ -58,7 +58,7 @@ export class HttpRequest {
     this.minor = head.minor
     this.body = body
     this.text = text
-    this.isKept = !isTunnel && isKept(head.fields, head.minor)
+    this.isKeepAlive = !isTunnel && isKept(head.fields, head.minor)
     this.upgrades = upgrades
     this.isTunnel = isTunnel
   }

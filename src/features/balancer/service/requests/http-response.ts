@@ -56,11 +56,11 @@ export function responseTo(request: HttpRequest, text: string): HttpResponse | n
   const framing = hasBody ? declared?.framing : EMPTY
   if (framing === undefined) return null
   const isDecoded = framing.kind === 'chunked' && request.minor === 0
-  const isWhole = framing.kind !== 'rest' && request.body.isOver
+  const isComplete = framing.kind !== 'rest' && request.body.isOver
   // After a nonconforming head, do not reuse the backend's connection: extra bytes could pass for the next response.
   const isSure = head.isStrict && (status !== 204 || !promisesBody(head.fields))
-  const keepsUpstream = isWhole && isSure && request.minor === 1 && isKept(head.fields, head.minor)
-  const keepsClient = isWhole && request.isKept && !isDecoded
+  const keepsUpstream = isComplete && isSure && request.minor === 1 && isKept(head.fields, head.minor)
+  const keepsClient = isComplete && request.isKeepAlive && !isDecoded
   const fields = withFraming(forwardedFields(head.fields), status === 204 ? null : (declared?.field ?? null))
   if (!keepsClient) fields.push({ name: 'connection', value: 'close' })
   else if (request.minor === 0) fields.push({ name: 'connection', value: 'keep-alive' })

@@ -7,7 +7,7 @@ import type { Invocation } from '../../../../tools/cli/command.ts'
 import type { ChangeAnswer, NodeProgress } from '../../service/config/part.ts'
 import { namesText } from '../../service/config/reach.ts'
 import type { CentreCall } from '../call-centre.ts'
-import { keepAsking } from '../keep-asking.ts'
+import { retryingCall } from '../retrying-call.ts'
 
 const POLL_MS = 100
 const TIMEOUT_MS = 120_000
@@ -47,7 +47,7 @@ export async function waitForNodes(
   const isOpen = ({ state }: NodeProgress): boolean =>
     state === 'behind' || state === 'absent' || (isRestart && state === 'pending')
   const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
-  const ask = keepAsking(call)
+  const ask = retryingCall(call)
   const latest = new Map<string, NodeProgress>()
   for (let open = names; open.length > 0; await delay(open.length > 0 ? POLL_MS : 0, undefined, { signal })) {
     const answer = await ask<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })

@@ -12,7 +12,7 @@ import { readRelease } from '../../service/package/release.ts'
 import type { UpgradeStarted, UpgradeStatus, UpgradeSummary } from '../../service/upgrade/answers.ts'
 import { sendPackage, type UpgradeRequest } from '../../service/upgrade/send-package.ts'
 import { type CentreCall, callCentre, openCentre } from '../call-centre.ts'
-import { keepAsking } from '../keep-asking.ts'
+import { retryingCall } from '../retrying-call.ts'
 import { historyText, stageText, statusText, upgradeText } from './rollout-text.ts'
 
 const POLL_MS = 250
@@ -30,7 +30,7 @@ async function waitForEnd(
   call: CentreCall,
   first: UpgradeSummary,
 ): Promise<UpgradeSummary> {
-  const ask = keepAsking(call)
+  const ask = retryingCall(call)
   let [upgrade, shown] = [first, '']
   try {
     while (upgrade.endedMs === null) {

@@ -229,10 +229,10 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
   unset: withRequest({ target: v.string(), keys: texts }, ({ target, keys }, view) => ({
     summary: `unset ${target}`,
     edits: targetEdits(view, target, entry => {
-      const lacking = keys.find(key => valueAt(entry['values'], parseKey(key)) === undefined)
-      if (lacking !== undefined)
-        throw new StackError('ERR_NOT_FOUND', `the centre has no value of ${lacking} for ${target} itself`, {
-          hint: `"putnext config why NODE ${lacking}" shows its source; the value null removes a key of a weaker source`,
+      const missing = keys.find(key => valueAt(entry['values'], parseKey(key)) === undefined)
+      if (missing !== undefined)
+        throw new StackError('ERR_NOT_FOUND', `the centre has no value of ${missing} for ${target} itself`, {
+          hint: `"putnext config why NODE ${missing}" shows its source; the value null removes a key of a weaker source`,
         })
       return keys.reduce<unknown>(
         (all, key) => withValue(all, ['values', ...parseKey(key)], undefined),

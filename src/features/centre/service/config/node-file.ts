@@ -21,10 +21,10 @@ const UNSIGNED_ACCESS = ['runs', 'writes', 'serves'] as const
 export const runsOnlySigned = (own: NodeFile): boolean => valueAt(own, ['modules', 'trusted']) !== undefined
 
 /** Returns the keys at which a value has a declared option. A list is set as a whole, so its key stands for its items. */
-function keysOf(value: unknown, [word, ...rest]: TreePath): TreePath[] {
-  if (word === undefined) return value === undefined ? [] : [[]]
+function keysOf(value: unknown, [segment, ...rest]: TreePath): TreePath[] {
+  if (segment === undefined) return value === undefined ? [] : [[]]
   if (Array.isArray(value)) return value.some(item => keysOf(item, rest).length > 0) ? [[]] : []
-  const keys = word === '*' && isTree(value) ? Object.keys(value) : [word]
+  const keys = segment === '*' && isTree(value) ? Object.keys(value) : [segment]
   return keys.flatMap(key => keysOf(valueAt(value, [key]), rest).map(inner => [key, ...inner]))
 }
 
@@ -147,10 +147,10 @@ export function nodeFileOf(
 
 /** Replaces each `package:NAME` that stands where a node file names the file of a module, a driver or a service. */
 export function withPackages(file: NodeFile, fileOf: (name: string) => string): NodeFile {
-  const named = (word: unknown): unknown =>
-    typeof word === 'string' && word.startsWith(PACKAGE_PREFIX)
-      ? fileOf(word.slice(PACKAGE_PREFIX.length))
-      : word
+  const named = (segment: unknown): unknown =>
+    typeof segment === 'string' && segment.startsWith(PACKAGE_PREFIX)
+      ? fileOf(segment.slice(PACKAGE_PREFIX.length))
+      : segment
   const pushed = (push: unknown): unknown =>
     isTree(push)
       ? Object.fromEntries(Object.entries(push).map(([module, options]) => [named(module), options]))

@@ -46,18 +46,18 @@ export const namesText = (names: readonly string[], max = 4): string =>
     ? names.join(', ')
     : `${names.slice(0, max).join(', ')} and ${names.length - max} more`
 
-function refuse(mistakes: ReadonlyMap<string, readonly string[]>, isPartial = false): void {
-  if (mistakes.size === 0) return
-  const lines = [...mistakes]
+function refuse(problems: ReadonlyMap<string, readonly string[]>, isPartial = false): void {
+  if (problems.size === 0) return
+  const lines = [...problems]
     .slice(0, MISTAKES_MAX)
-    .map(([mistake, names]) => `${namesText(names)}: ${mistake}`)
+    .map(([problem, names]) => `${namesText(names)}: ${problem}`)
   if (isPartial) lines.push('further nodes were not checked')
   throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), {
     hint: 'the change was refused, and no node has changed',
   })
 }
 
-const lackingPackages = (file: NodeFile, checks: ChangeChecks): string[] =>
+const missingPackages = (file: NodeFile, checks: ChangeChecks): string[] =>
   packagesIn(file)
     .filter(name => !checks.hasPackage(name))
     .map(name => `the centre has no package ${name}; add it with "putnext upgrade start"`)
@@ -76,7 +76,7 @@ const driverFor = (link: ValueTree): string =>
  * Finds values that no node could accept, whatever its own file and its other groups add. The sample file has no name,
  * so its check ends before it compares keys with each other; missing keys may still come from elsewhere.
  */
-function mistakesAlone(values: NodeFile, checks: ChangeChecks): string[] {
+function problemsAlone(values: NodeFile, checks: ChangeChecks): string[] {
   const links = Object.entries(isTree(values['links']) ? values['links'] : {}).flatMap(([name, link]) =>
     isTree(link) ? { name, driver: driverFor(link) } : [],
   )
@@ -84,19 +84,19 @@ function mistakesAlone(values: NodeFile, checks: ChangeChecks): string[] {
   const file = nodeFileOf(checks.features, own, { values, local: [] })
   // Most values are complete, and a file without mistakes is checked much faster.
   const isComplete = checks.mistakesOf({ ...file, name: 'sample' }).length === 0
-  const mistakes = isComplete
+  const problems = isComplete
     ? []
-    : checks.mistakesOf(file).filter(mistake => !/the key \S+ is missing/.test(mistake))
+    : checks.mistakesOf(file).filter(problem => !/the key \S+ is missing/.test(problem))
   // Rules are read only in a file without other mistakes.
-  if (!isComplete && mistakes.length === 0 && typeof file['filter'] === 'string')
-    mistakes.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
-  return [...mistakes, ...lackingPackages(file, checks)]
+  if (!isComplete && problems.length === 0 && typeof file['filter'] === 'string')
+    problems.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
+  return [...problems, ...missingPackages(file, checks)]
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` for a key that no node file can have */
 export function checkKey(key: string, checks: ChangeChecks): void {
   const values = withValue({}, parseKey(key), true) as NodeFile
-  const unknown = mistakesAlone(values, checks).find(mistake => mistake.includes('unknown key'))
+  const unknown = problemsAlone(values, checks).find(problem => problem.includes('unknown key'))
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', unknown)
 }
 
@@ -110,7 +110,7 @@ export async function checkValues(
   for (const target of targets) {
     const { values = {} } = resolver.layerOf(target)
     if (done.size === done.add(JSON.stringify(values)).size) continue
-    refuse(new Map(mistakesAlone(values, checks).map(one => [one, [targetText(target)]])))
+    refuse(new Map(problemsAlone(values, checks).map(one => [one, [targetText(target)]])))
     if (done.size % CHECKS_PER_TURN === 0) await checks.pause()
   }
 }
@@ -160,9 +160,9 @@ export const fileEdits = (a: NodeFile, b: NodeFile) =>
     ({ path, before, after }) => path.length > 1 || !isTree(before ?? after),
   )
 
-function mistakesWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
+function problemsWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
   const file = nodeFileOf(checks.features, own, values)
-  return [...checks.mistakesOf(file), ...lackingPackages(file, checks)]
+  return [...checks.mistakesOf(file), ...missingPackages(file, checks)]
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` with the mistakes and their nodes */
@@ -173,11 +173,11 @@ export async function reachOf(
 ): Promise<ChangeEffect[]> {
   const changes = new Map<NodeValues, Map<NodeValues, ValuesChange>>()
   const effects = new Map<string, ChangeEffect>()
-  const mistakes = new Map<string, string[]>()
+  const problems = new Map<string, string[]>()
   const refusing = new Set<string>()
   let checkCount = 0
   for (const node of nodes) {
-    if (refusing.size === REFUSING_MAX) refuse(mistakes, true)
+    if (refusing.size === REFUSING_MAX) refuse(problems, true)
     const [before, after] = [old.valuesOf(node), next.valuesOf(node)]
     const change = cached(
       cached(changes, before, () => new Map<NodeValues, ValuesChange>()),
@@ -213,15 +213,15 @@ export async function reachOf(
     const shape = shapeOf(node, change)
     if (change.validShapes.has(shape)) continue
     if (++checkCount % CHECKS_PER_TURN === 0) await checks.pause()
-    const found = mistakesWith(node, after, checks)
+    const found = problemsWith(node, after, checks)
     if (found.length === 0) change.validShapes.add(shape)
     // A node whose file has mistakes already must not block the changes of all others, nor its own repair.
-    const known = found.length === 0 ? [] : mistakesWith(node, before, checks)
-    for (const mistake of found.filter(one => !known.includes(one))) {
-      cached(mistakes, mistake, () => []).push(node.name)
+    const known = found.length === 0 ? [] : problemsWith(node, before, checks)
+    for (const problem of found.filter(one => !known.includes(one))) {
+      cached(problems, problem, () => []).push(node.name)
       refusing.add(node.name)
     }
   }
-  refuse(mistakes)
+  refuse(problems)
   return [...effects.values()]
 }

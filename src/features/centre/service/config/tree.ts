@@ -5,8 +5,8 @@ export type ValueTree = Readonly<Record<string, unknown>>
 export type TreePath = readonly string[]
 
 /** Largest number of words in a key. */
-const KEY_WORDS_MAX = 32
-const KEY_WORD = /"([^"]+)"|[^."]+/g
+const KEY_SEGMENTS_MAX = 32
+const KEY_SEGMENT = /"([^"]+)"|[^."]+/g
 
 export const isTree = (value: unknown): value is ValueTree =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -19,21 +19,21 @@ export const valueAt = (value: unknown, path: TreePath): unknown =>
   path.reduce((inner, key) => (isTree(inner) ? entryOf(inner, key) : undefined), value)
 
 export const keyText = (path: TreePath): string =>
-  path.map(word => (word.includes('.') ? `"${word}"` : word)).join('.')
+  path.map(segment => (segment.includes('.') ? `"${segment}"` : segment)).join('.')
 
 /** Splits a key at its dots. A word that has dots stands in double quotes. @throws StackError `ERR_BAD_ARGUMENT` */
 export function parseKey(key: string): TreePath {
-  const words = [...key.matchAll(KEY_WORD)]
-  const path = words.map(([word, quoted]) => quoted ?? word)
-  const isWhole = words.length > 0 && words.map(([word]) => word).join('.') === key
-  if (isWhole && path.length <= KEY_WORDS_MAX && !path.includes('__proto__')) return path
+  const segments = [...key.matchAll(KEY_SEGMENT)]
+  const path = segments.map(([segment, quoted]) => quoted ?? segment)
+  const isComplete = segments.length > 0 && segments.map(([segment]) => segment).join('.') === key
+  if (isComplete && path.length <= KEY_SEGMENTS_MAX && !path.includes('__proto__')) return path
   throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(key)} is not a key of a node file`, {
     hint: 'write it as tcp.ecn, or with quotes as hosts."db.example"',
   })
 }
 
 export const startsWith = (path: TreePath, prefix: TreePath): boolean =>
-  prefix.every((word, at) => word === path[at])
+  prefix.every((segment, at) => segment === path[at])
 
 /** Puts a value at a path, in place of all that is in its way. Undefined removes it, and the maps that it leaves empty. */
 export function withValue(tree: unknown, [key, ...rest]: TreePath, value: unknown): unknown {

@@ -36,10 +36,10 @@ export function unknownNodesText(fleet: Fleet, names: readonly string[]): string
 function emptyGroupText(fleet: Fleet, name: string): string {
   const known = labelsIn(fleet)
   const select = selectorOf(name, fleet.resolver.layerOf(['groups', name])) ?? {}
-  const lacking = Object.entries(select)
+  const missing = Object.entries(select)
     .flatMap(([label, values]) => [values].flat().map(value => `${label}=${value}`))
     .find(pair => !known.includes(pair))
-  if (lacking !== undefined) return `no node has the label ${lacking}${suggestion(lacking, known)}`
+  if (missing !== undefined) return `no node has the label ${missing}${suggestion(missing, known)}`
   return isSelector(name) ? `no node has all of the labels ${name}` : `no node is in the group ${name}`
 }
 

@@ -7,8 +7,8 @@ import { type Assignment, type Report, SERVICES_MAX } from './messages.ts'
 import { isNodeName } from './settings.ts'
 
 /** A longer sentence or list of a report is cut, so that a node with much trouble still reports. */
-const SENTENCE_MAX = 1_000
-const SENTENCES_MAX = 32
+const MESSAGE_MAX = 1_000
+const MESSAGES_MAX = 32
 /** Deepest nesting of a node file. Code that merges or prints one is recursive. */
 const DEPTH_MAX = 32
 
@@ -16,11 +16,11 @@ const word = v.pipe(v.string(), v.maxLength(255))
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const sentence = v.pipe(
   v.string(),
-  v.transform(text => text.slice(0, SENTENCE_MAX)),
+  v.transform(text => text.slice(0, MESSAGE_MAX)),
 )
 const sentences = v.pipe(
   v.array(sentence),
-  v.transform(list => list.slice(0, SENTENCES_MAX)),
+  v.transform(list => list.slice(0, MESSAGES_MAX)),
 )
 
 const serviceCalls = v.pipe(
@@ -96,7 +96,7 @@ function parse<T>(schema: v.GenericSchema<unknown, T>, text: string, subject: st
   const result = v.safeParse(schema, parseJson(text, subject), { abortEarly: true })
   if (result.success) return result.output
   const [issue] = result.issues
-  const reason = `${v.getDotPath(issue) ?? 'all of it'}: ${issue.message}`.slice(0, SENTENCE_MAX)
+  const reason = `${v.getDotPath(issue) ?? 'all of it'}: ${issue.message}`.slice(0, MESSAGE_MAX)
   throw new StackError('ERR_PROTOCOL', `${subject} is malformed: ${reason}`)
 }
 

@@ -160,7 +160,7 @@ export class Centre implements RunningService {
     })
     const forPeople = commandsV1Service({
       ask: (command, call) =>
-        this.whyBroken() ?? this.serve(call, term => this.run(term, command, call, false)),
+        this.brokenReason() ?? this.serve(call, term => this.run(term, command, call, false)),
       change: (command, call) => this.serve(call, term => this.run(term, command, call, true)),
     })
     // Separate queues, so that people get an answer while all nodes call at once.
@@ -211,7 +211,7 @@ export class Centre implements RunningService {
   }
 
   /** Only people get this reason. For a node, such a centre is a standby. */
-  private whyBroken(): CentreReply | null {
+  private brokenReason(): CentreReply | null {
     const { fault } = this.succession
     return fault && refusedReply(fault)
   }

@@ -156,13 +156,13 @@ class Upgrades implements UpgradePart {
       }))
   }
 
-  private get keptReleases(): Release[] {
+  private get retainedReleases(): Release[] {
     return [...this.ledger.releases, ...this.proposals.flatMap(({ change }) => change.to ?? [])]
   }
 
   /** A failure does no harm: the next package prunes again. */
   private prune(): Promise<void> {
-    return this.archives.prune(this.keptReleases).catch(() => {})
+    return this.archives.prune(this.retainedReleases).catch(() => {})
   }
 
   private verify(archive: Uint8Array, signature: string): Promise<Release> {
@@ -207,7 +207,7 @@ class Upgrades implements UpgradePart {
       throw new StackError('ERR_NO_BUFFERS', `the centre has ${PACKAGES_MAX} packages, which is the most`, {
         hint: 'remove one that no node uses: "putnext upgrade remove NAME"',
       })
-    await this.archives.add(to, archive, this.keptReleases)
+    await this.archives.add(to, archive, this.retainedReleases)
     return this.beginOrPropose({ name, from, to, ...options }, requester)
   }
 

@@ -208,7 +208,7 @@ export class Rollout {
       upgrade.probe === undefined
         ? []
         : batch.map(([{ name }]) => ({ name, ...UNPROBED, ...this.probed.get(name) }))
-    const doubt = doubtAbout(samples, probes)
+    const doubt = inconclusiveReason(samples, probes)
     const minMs = batch.some(([, { isMember }]) => isMember === true) ? MEMBER_WATCH_MS : 0
     const neededMs = Math.max(minMs, upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR))
     const ageOf = (node: PackageUser): number => node.reportedAtMs - this.observed.get(node.name)!.sinceMs
@@ -319,8 +319,8 @@ export class Rollout {
    */
   private isReady(node: PackageUser, isRepair: boolean): boolean {
     const { name, isPresent, serving, reportedAtMs } = node
-    const isFit = isBroken(node) ? isRepair : serving
-    return isPresent && isFit && reportedAtMs > (this.missed.get(name) ?? -Infinity)
+    const isEligible = isBroken(node) ? isRepair : serving
+    return isPresent && isEligible && reportedAtMs > (this.missed.get(name) ?? -Infinity)
   }
 
   /** The nodes that are left get the package without stages, so they must be the minority. */
@@ -402,7 +402,7 @@ function samplesOf(all: readonly Upgraded[], { to, fleet }: Upgrade): NamedSampl
     }))
 }
 
-function doubtAbout(samples: readonly RateSample[], probes: readonly RateSample[]): string | null {
+function inconclusiveReason(samples: readonly RateSample[], probes: readonly RateSample[]): string | null {
   if (judgeRates(probes) === 'doubtful') return 'some probes failed'
   if (judgeRates(samples) === 'doubtful') return 'some calls failed'
   const hadCalls = samples.some(({ before }) => before.calls >= BASELINE_CALLS_MIN)

@@ -5,7 +5,7 @@
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { askMember } from '../../../../distributed/store/client/ask-member.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/identity.ts'
-import { keyOfEndpoint } from '../../../../distributed/store/client/member-line.ts'
+import { keyOfEndpoint } from '../../../../distributed/store/client/member-connection.ts'
 import type { MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreSightings } from './quorum.ts'
 

@@ -15,8 +15,8 @@ export function endText({ job, waitsFor }: KnownJob): string {
     : nodes
 }
 
-const howItEnded = ({ exitCode, trouble }: Task): string =>
-  [exitCode < 0 ? '' : `exit code ${exitCode}`, trouble].filter(Boolean).join(', ')
+const howItEnded = ({ exitCode, trouble: problem }: Task): string =>
+  [exitCode < 0 ? '' : `exit code ${exitCode}`, problem].filter(Boolean).join(', ')
 
 export function jobText({ id, job, waitsFor, restarts }: JobReport, width: number): string {
   const rows = job.tasks.map((task, index) => {
@@ -69,14 +69,14 @@ export function documentOf({ id, job, waitsFor, mayBeOld, restarts }: JobReport)
     ended: time(endedMs),
     waitsFor: waitsFor || null,
     mayBeOld,
-    tasks: tasks.map(({ state, node, number, starts, failures, exitCode, trouble }, index) => ({
+    tasks: tasks.map(({ state, node, number, starts, failures, exitCode, trouble: problem }, index) => ({
       state: ['waiting', 'running', 'ended'][state],
       node: node || null,
       number: `${number}`,
       starts,
       failures,
       exitCode: exitCode < 0 ? null : exitCode,
-      trouble: trouble || null,
+      trouble: problem || null,
       restarts: restarts[index]!.count,
       restartReason: restarts[index]!.reason || null,
     })),

@@ -133,7 +133,7 @@ async function submitted(invocation: Invocation, options: JobOptions): Promise<n
 
 /** Returns a callback that shows the progress of slow file uploads. */
 function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
-  const began = performance.now()
+  const startedAt = performance.now()
   let reported = ''
   return ({ path, step, bytes, size }) => {
     signal.throwIfAborted()
@@ -142,7 +142,7 @@ function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
     const text = exists
       ? 'another node gets the files, too'
       : `${step === 'read' ? 'reading' : 'sending'} ${share}`
-    if (text === reported || performance.now() - began < SENDING_SHOWN_MS) return
+    if (text === reported || performance.now() - startedAt < SENDING_SHOWN_MS) return
     reported = text
     out.progress(text)
   }
@@ -192,7 +192,7 @@ function printer({ out, host }: Invocation): (printed: Printed) => Promise<void>
 
 /** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
 function checkWhole({ out }: Invocation, { id, job }: JobReport, missing: number): number {
-  const isCut = job.tasks.some(({ trouble }) => trouble.includes(OUTPUT_LOST))
+  const isCut = job.tasks.some(({ trouble: problem }) => problem.includes(OUTPUT_LOST))
   if (missing === 0 && !isCut) return 0
   const message = `job ${id} succeeded, but part of its output is lost`
   out.warn(message)
@@ -204,9 +204,9 @@ function reportEnd({ out }: Invocation, known: JobReport): number {
   const exitCode = exitCodeOf(known.job)
   const { cancelled, tasks } = known.job
   if (cancelled !== '') out.warn(`job ${known.id}: ${cancelled}`)
-  for (const [index, { trouble, node }] of tasks.entries())
-    if (trouble !== '' && trouble !== cancelled)
-      out.warn(`task ${index}${node === '' ? '' : ` on ${node}`}: ${trouble}`)
+  for (const [index, { trouble: problem, node }] of tasks.entries())
+    if (problem !== '' && problem !== cancelled)
+      out.warn(`task ${index}${node === '' ? '' : ` on ${node}`}: ${problem}`)
   out.report(documentOf(known))
   return exitCode < 0 ? EXIT_FAILED : exitCode
 }

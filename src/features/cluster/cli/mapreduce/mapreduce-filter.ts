@@ -21,7 +21,7 @@ const PAUSE_MS = 1
 const clock = new Int32Array(new SharedArrayBuffer(4))
 
 /** Retries `action` while a non-blocking pipe is empty or full. */
-function patiently(action: () => number): number {
+function retrying(action: () => number): number {
   for (;;)
     try {
       return action()
@@ -34,7 +34,7 @@ function patiently(action: () => number): number {
 /** Standard input, which is read once, in order. */
 const INPUT: BytesSource = {
   size: Number.POSITIVE_INFINITY,
-  read: into => patiently(() => readSync(STDIN, into, 0, into.length, null)),
+  read: into => retrying(() => readSync(STDIN, into, 0, into.length, null)),
   close: () => {},
 }
 
@@ -57,7 +57,7 @@ class StandardOutput implements Sink {
 
   write(bytes: Uint8Array): void {
     try {
-      for (let done = 0; done < bytes.length;) done += patiently(() => writeSync(STDOUT, bytes, done))
+      for (let done = 0; done < bytes.length;) done += retrying(() => writeSync(STDOUT, bytes, done))
     } catch (error) {
       this.failure ??= error
       throw error

@@ -83,10 +83,10 @@ async function runOnNodes(invocation: Invocation, spec: JobSpec, leftOut: readon
   const given = { store, name, job, output: spec.output }
   await submit(invocation, given, spec)
   signal.removeEventListener('abort', giveUp)
-  const began = performance.now()
+  const startedAt = performance.now()
   const end = await follow(invocation, given)
   if (end === null) return out.note('the job is cancelled')
-  const seconds = Math.round(performance.now() - began) / 1_000
+  const seconds = Math.round(performance.now() - startedAt) / 1_000
   if (end.phase === JobPhase.FAILED) throw failureOf(end)
   out.report({ ...documentOf(spec, end, seconds), leftOut }, () => summaryOf(spec, end, seconds))
 }
@@ -100,16 +100,16 @@ interface GivenJob {
 
 /** Asks again while the outcome is unknown, so that no job runs behind a failed command. The store takes an id once. */
 async function submit(invocation: Invocation, { store, name, job }: GivenJob, spec: JobSpec): Promise<void> {
-  for (let unsureMs: number | null = null; ;)
+  for (let indeterminateMs: number | null = null; ;)
     try {
       return await submitJob(store, name, job, spec)
     } catch (error) {
       const known = error instanceof StackError ? error : null
-      if (known?.code === 'ERR_ALREADY' && unsureMs !== null) return
+      if (known?.code === 'ERR_ALREADY' && indeterminateMs !== null) return
       // Ctrl-C ends the call without its answer.
-      if (unsureMs === null && known?.mayHaveRun !== true && !invocation.signal.aborted) throw error
-      unsureMs ??= performance.now()
-      await awaitStore(error, unsureMs, invocation).catch(() => {
+      if (indeterminateMs === null && known?.mayHaveRun !== true && !invocation.signal.aborted) throw error
+      indeterminateMs ??= performance.now()
+      await awaitStore(error, indeterminateMs, invocation).catch(() => {
         const hint = `the job may have been accepted: "putnext job show ${invocation.args.required('NODE')} ${job}" finds it if so`
         if (invocation.signal.aborted) invocation.out.warn(hint)
         throw new StackError(known?.code ?? 'ERR_HOST', (error as Error).message, {

@@ -6,7 +6,7 @@ import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 import { namesCaller, namesStore } from '../../../naming/cli/name-store.ts'
 import { labelOf } from '../../../naming/service/start.ts'
 import { followedStore } from '../../../shared/cli/remote/node-store.ts'
-import { findSoon } from '../../../shared/cli/remote/young-node.ts'
+import { findSoon } from '../../../shared/cli/remote/starting-node.ts'
 import { listServices, moveService, type ServiceView } from '../../service/moving/move.ts'
 
 export const serviceList: CommandRun = async invocation => {
@@ -21,7 +21,7 @@ export const serviceList: CommandRun = async invocation => {
 
 function rowOf({ name, node, candidates, troubles }: ServiceView): string[] {
   const others = candidates.filter(one => one !== node && troubles[one] === undefined)
-  const failed = Object.entries(troubles).map(([one, trouble]) => `${one} could not start it: ${trouble}`)
+  const failed = Object.entries(troubles).map(([one, problem]) => `${one} could not start it: ${problem}`)
   const more = [...(others.length === 0 ? [] : [`also possible: ${others.join(' ')}`]), ...failed]
   return [name, node === null ? 'does not run' : `runs on ${node}`, more.join('; ')]
 }

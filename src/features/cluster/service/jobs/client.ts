@@ -384,8 +384,8 @@ export class Jobs {
     const ended = hasJobEnded(job) ? job : (await this.show(id)).job
     const cut = tasks.find(task => ended.tasks[task]!.trouble.includes(OUTPUT_LOST))
     if (cut === undefined) return
-    const { node, trouble } = ended.tasks[cut]!
-    throw new StackError('ERR_DAMAGED', `task ${cut} of job ${id} on ${node}: ${trouble}`, {
+    const { node, trouble: problem } = ended.tasks[cut]!
+    throw new StackError('ERR_DAMAGED', `task ${cut} of job ${id} on ${node}: ${problem}`, {
       hint: `make room on the disk of ${node}, and submit the job again if you need its output`,
     })
   }

@@ -18,7 +18,7 @@ import { JobScheduler } from './scheduler.ts'
 import { cancelJob, submitJob } from './stored-jobs.ts'
 import { TaskRuns } from './task-runs.ts'
 
-export type { Launch, Leash, TaskRunner } from './node-context.ts'
+export type { Launch, TaskControl, TaskRunner } from './node-context.ts'
 
 const TICK_MS = 500
 /** Interval at which a caller checks the mirror, in ms. */

@@ -56,20 +56,25 @@ export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number):
   const isFailure = end.exitCode !== 0
   const failures = task.failures + (isFailure ? 1 : 0)
   const isRetry = isFailure && end.isFinal !== true && job.cancelled === '' && failures <= job.order.retries
-  const { exitCode, trouble } = end
+  const { exitCode, trouble: problem } = end
   const state = isRetry ? TaskState.WAITING : TaskState.ENDED
-  return withTask(job, index, { ...task, state, failures, exitCode, trouble }, nowMs)
+  return withTask(job, index, { ...task, state, failures, exitCode, trouble: problem }, nowMs)
 }
 
 /** Requeues a task without counting a failure. @param trouble - the reason, which is shown while the task waits */
-export function taskRequeued(job: Job, index: number, trouble: string, nowMs: number): Job {
+export function taskRequeued(job: Job, index: number, problem: string, nowMs: number): Job {
   if (job.cancelled !== '') return taskAbandoned(job, index, job.cancelled, nowMs)
-  return withTask(job, index, { ...job.tasks[index]!, state: TaskState.WAITING, trouble }, nowMs)
+  return withTask(job, index, { ...job.tasks[index]!, state: TaskState.WAITING, trouble: problem }, nowMs)
 }
 
 /** Ends a task that has no result. */
-export const taskAbandoned = (job: Job, index: number, trouble: string, nowMs: number): Job =>
-  withTask(job, index, { ...job.tasks[index]!, state: TaskState.ENDED, exitCode: -1, trouble }, nowMs)
+export const taskAbandoned = (job: Job, index: number, problem: string, nowMs: number): Job =>
+  withTask(
+    job,
+    index,
+    { ...job.tasks[index]!, state: TaskState.ENDED, exitCode: -1, trouble: problem },
+    nowMs,
+  )
 
 /** Cancels a job: waiting tasks end now, running ones when their node has ended them. */
 export function cancelled(job: Job, reason: string, nowMs: number): Job {
@@ -129,9 +134,9 @@ export function stateOf(job: Job): 'waiting' | 'running' | 'ending' | 'done' | '
 /** The words in a task's `trouble` if its node could not store all of its output. */
 export const OUTPUT_LOST = 'the rest of its output is lost'
 
-const TROUBLE_BYTES = 1_000
+const PROBLEM_BYTES = 1_000
 export const shortened = (text: string): string =>
-  Buffer.byteLength(text) <= TROUBLE_BYTES ? text : `${text.slice(0, TROUBLE_BYTES / 4)}...`
+  Buffer.byteLength(text) <= PROBLEM_BYTES ? text : `${text.slice(0, PROBLEM_BYTES / 4)}...`
 
 /** Carries the option `hostNetwork` in an order's environment, so that stored orders keep their format. */
 export const HOST_NETWORK_VARIABLE = 'PUTNEXT_HOST_NETWORK'

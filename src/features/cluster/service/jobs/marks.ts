@@ -41,7 +41,11 @@ export const startedMark = (cluster: string, start: TaskStart): Mark => ({
   because: [nameOf(cluster, start, 'placed')],
 })
 
-export const endedMark = (cluster: string, start: TaskStart, { exitCode, trouble }: TaskEnd): Mark => ({
-  ...jobMark(start.id, `ends task ${start.task} of job ${start.id}: ${trouble || `exit code ${exitCode}`}`),
+export const endedMark = (
+  cluster: string,
+  start: TaskStart,
+  { exitCode, trouble: problem }: TaskEnd,
+): Mark => ({
+  ...jobMark(start.id, `ends task ${start.task} of job ${start.id}: ${problem || `exit code ${exitCode}`}`),
   because: [nameOf(cluster, start, 'started')],
 })

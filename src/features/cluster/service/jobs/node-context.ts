@@ -21,7 +21,7 @@ export interface Launch {
   readonly addresses: readonly string[]
 }
 
-export interface Leash {
+export interface TaskControl {
   /** When aborted, the program is asked to stop, and gets a short grace period. */
   readonly stop: AbortSignal
   /** When aborted, the program is killed immediately. */
@@ -33,7 +33,7 @@ export interface Leash {
 /** Runs programs. */
 export interface TaskRunner {
   /** @returns once none of the task's processes is running */
-  run(launch: Launch, leash: Leash): Promise<TaskEnd>
+  run(launch: Launch, control: TaskControl): Promise<TaskEnd>
   /**
    * Tries whether programs can run here.
    * @param isThorough - the last attempt has failed, so a costly test is worthwhile

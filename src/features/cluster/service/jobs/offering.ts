@@ -53,10 +53,10 @@ export class Offering {
   }
 
   /** Takes no tasks for a while, and longer each time: a check may pass although real tasks fail. */
-  taskFailed(trouble: string): void {
+  taskFailed(problem: string): void {
     if (this.trouble !== null) return
     this.checking.in(backoff(REST_MS, REST_MS_MAX, this.failures++))
-    this.setTrouble(trouble)
+    this.setProblem(problem)
   }
 
   taskRan(): void {
@@ -73,11 +73,11 @@ export class Offering {
     this.publishing.end()
   }
 
-  private setTrouble(trouble: string | null): void {
-    if (trouble === this.trouble) return
-    this.trouble = trouble
-    if (trouble === null) this.context.onEvent?.('info', 'jobs.healthy', 'this node takes tasks again')
-    else this.context.onEvent?.('warn', 'jobs.unhealthy', `this node takes no tasks: ${trouble}`)
+  private setProblem(problem: string | null): void {
+    if (problem === this.trouble) return
+    this.trouble = problem
+    if (problem === null) this.context.onEvent?.('info', 'jobs.healthy', 'this node takes tasks again')
+    else this.context.onEvent?.('warn', 'jobs.unhealthy', `this node takes no tasks: ${problem}`)
     this.reconcile()
   }
 
@@ -86,13 +86,13 @@ export class Offering {
     const found = await this.context.runner.check?.(before !== null).catch((error: Error) => error.message)
     // A task has failed meanwhile, and has set the time of the next check.
     if (this.trouble !== before) return
-    this.setTrouble(found ?? null)
+    this.setProblem(found ?? null)
     if (found !== undefined) this.checking.in(found === null ? CHECK_MS : REST_MS)
   }
 
   private async publish(): Promise<void> {
     const { member, offer, board, xdr, cluster } = this.context
-    const { wanted, trouble, isWithdrawn } = this
+    const { wanted, trouble: problem, isWithdrawn } = this
     if (this.isPublished) return
     const key = board.offerKey(member.name)
     const troubleKey = clusterKeys(cluster).trouble(`${member.name}/jobs`)
@@ -101,14 +101,14 @@ export class Offering {
       const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {
         if (isWithdrawn) return doIf(store, [], [remove(key), remove(troubleKey)])
         const value = xdr.encode(offerXdr, {
-          ...(trouble === null ? offer : asUnhealthy(offer)),
+          ...(problem === null ? offer : asUnhealthy(offer)),
           incarnation,
         })
-        const text = Buffer.from(`1 ${incarnation} it takes no jobs: ${trouble}`)
+        const text = Buffer.from(`1 ${incarnation} it takes no jobs: ${problem}`)
         return doIf(
           store,
           [],
-          [put(key, value), trouble === null ? remove(troubleKey) : put(troubleKey, text)],
+          [put(key, value), problem === null ? remove(troubleKey) : put(troubleKey, text)],
         )
       })
       const [first] = result.results

@@ -116,8 +116,8 @@ export class Outputs {
     this.onFollowed(join(this.outputPath(start), NAMES[stream]), reader, from)
   }
 
-  cut(path: string, trouble: string): void {
-    this.cuts.set(path, trouble)
+  cut(path: string, problem: string): void {
+    this.cuts.set(path, problem)
   }
 
   /** @returns the error after which the rest of an output was discarded; null if there was none */

@@ -18,13 +18,13 @@ export const pastOf = (pasts: readonly TaskPast[], index: number): TaskPast => p
 export function afterRun(before: JobHistory, index: number, end: TaskEnd, nowMs: number): JobHistory {
   const { job, pasts } = before
   const { node } = job.tasks[index]!
-  const { exitCode, trouble, setback, isFinal = false } = end
+  const { exitCode, trouble: problem, setback, isFinal = false } = end
   if (isFinal || (exitCode >= 0 && setback === undefined)) {
-    const reason = `it failed on ${node}: ${trouble || `exit code ${exitCode}`}`
+    const reason = `it failed on ${node}: ${problem || `exit code ${exitCode}`}`
     return noted(taskEnded(job, index, end, nowMs), pasts, index, { reason })
   }
   const past = pastOf(pasts, index)
-  const reason = shortened(`on ${node}, ${trouble}`)
+  const reason = shortened(`on ${node}, ${problem}`)
   const setbacks = past.setbacks + 1
   if (setbacks >= SETBACKS && job.cancelled === '') {
     const text = shortened(`nodes failed ${SETBACKS} times to run it; the last time ${reason}`)

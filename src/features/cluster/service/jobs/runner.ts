@@ -11,7 +11,7 @@ import { ClosedTasks } from './closed-tasks.ts'
 import { HOST_NETWORK_VARIABLE, OUTPUT_LOST, shortened, type TaskEnd } from './job.ts'
 import type { File, Order } from './jobs-types.ts'
 import { GRACE_MS, READER_MS, SEGMENT_BYTES, SEGMENTS_MAX } from './limits.ts'
-import type { Launch, Leash, TaskRunner } from './node-context.ts'
+import type { Launch, TaskControl, TaskRunner } from './node-context.ts'
 import type { Outputs } from './outputs.ts'
 import { MissingFile } from './peers.ts'
 
@@ -31,7 +31,7 @@ export interface JobRunnerContext {
 }
 
 /** The only variables that programs inherit from the node's environment, which may hold secrets. */
-const HANDED_ON = ['PATH', 'LANG', 'LC_ALL', 'TZ', 'USER', 'PUTNEXT_LAB'] as const
+const INHERITED_VARIABLES = ['PATH', 'LANG', 'LC_ALL', 'TZ', 'USER', 'PUTNEXT_LAB'] as const
 /** Exit codes, as shells and timeout(1) use them. */
 const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
@@ -53,19 +53,19 @@ export class JobRunner implements TaskRunner {
     this.context = context
     this.programs = new GuardedPrograms(context.earlyMs)
     context.outputs.onFollowed = (...asked) => this.programs.asked(...asked)
-    this.programs.onCut = (path, trouble) => context.outputs.cut(path, trouble)
+    this.programs.onCut = (path, problem) => context.outputs.cut(path, problem)
   }
 
-  async run(launch: Launch, leash: Leash): Promise<TaskEnd> {
+  async run(launch: Launch, control: TaskControl): Promise<TaskEnd> {
     const { outputs } = this.context
     const unfit = await this.check(false)
-    if (unfit !== null) return nodeTrouble(unfit)
-    const end = await this.attempt(launch, leash).catch(notStarted)
+    if (unfit !== null) return nodeProblem(unfit)
+    const end = await this.attempt(launch, control).catch(notStarted)
     await outputs.end(launch)
     if (end.exitCode <= 0 || end.isFinal === true) return end
     // The program's files, and the end of an output that was too large, are gone by now, so a disk that is still full is not its fault.
     const since = await this.check(false)
-    return since === null ? end : nodeTrouble(since)
+    return since === null ? end : nodeProblem(since)
   }
 
   async check(isThorough: boolean): Promise<string | null> {
@@ -98,16 +98,16 @@ export class JobRunner implements TaskRunner {
     return true
   }
 
-  private async attempt(launch: Launch, leash: Leash): Promise<TaskEnd> {
+  private async attempt(launch: Launch, control: TaskControl): Promise<TaskEnd> {
     const { outputs, earlyMs } = this.context
     const { order } = launch
     const { output, work } = await outputs.begin(launch)
     // A transfer from another node may be long. It goes on, but the task does not wait for it once it must stop.
     const over = new AbortController()
-    await Promise.race([this.fetchAll(order), anyAborted(leash.stop, leash.kill, over.signal)]).finally(() =>
-      over.abort(),
+    await Promise.race([this.fetchAll(order), anyAborted(control.stop, control.kill, over.signal)]).finally(
+      () => over.abort(),
     )
-    const isStopped = (): boolean => leash.stop.aborted || leash.kill.aborted
+    const isStopped = (): boolean => control.stop.aborted || control.kill.aborted
     if (isStopped()) return STOPPED
     await this.stageFiles(order, work)
     const env = await this.environment(launch, work)
@@ -115,7 +115,7 @@ export class JobRunner implements TaskRunner {
     const errno = closed && execErrno(order.command[0]!, env['PATH'], work)
     if (errno !== null) return failedStart(errno, order)
     // After a pause of the store, the guard would end the program at once.
-    while (leash.remainingMs() <= 2 * earlyMs && !isStopped())
+    while (control.remainingMs() <= 2 * earlyMs && !isStopped())
       await new Promise(resolve => setTimeout(resolve, POLL_MS))
     if (isStopped()) return STOPPED
     const end = await this.programs.run(
@@ -128,7 +128,7 @@ export class JobRunner implements TaskRunner {
         graceMs: GRACE_MS,
         warningMs: 0,
       },
-      leash,
+      control,
     )
     return end.kind === 'failed' ? failedStart(end.errno, order) : taskEnd(end, order)
   }
@@ -159,7 +159,7 @@ export class JobRunner implements TaskRunner {
 
   private async environment({ id, task, number, order, nodes, addresses }: Launch, work: string) {
     const own = Object.fromEntries(
-      HANDED_ON.map(name => [name, process.env[name]]).filter(([, value]) => value),
+      INHERITED_VARIABLES.map(name => [name, process.env[name]]).filter(([, value]) => value),
     )
     const given = Object.fromEntries(order.environment.map(({ name, value }) => [name, value]))
     return {
@@ -190,9 +190,9 @@ function noProgram(name: string, files: Launch['order']['files']): string {
   return `there is no program ${name}${isLine ? ': leave out the quotes, or write sh -c "..."' : ''}`
 }
 
-const nodeTrouble = (trouble: string): TaskEnd => ({
+const nodeProblem = (problem: string): TaskEnd => ({
   exitCode: -1,
-  trouble: shortened(trouble),
+  trouble: shortened(problem),
   setback: 'node',
 })
 const cannotStart = (reason: string): string => `processes cannot be started: ${reason}`
@@ -201,16 +201,21 @@ const cannotStart = (reason: string): string => `processes cannot be started: ${
 function notStarted(error: Error): TaskEnd {
   if (error instanceof MissingFile)
     return { exitCode: -1, trouble: shortened(error.message), setback: 'files' }
-  if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) return nodeTrouble(error.message)
-  const trouble = shortened(error.hint === undefined ? error.message : `${error.message}; ${error.hint}`)
-  return { exitCode: NOT_RUNNABLE, trouble, isFinal: true, isUnprompted: true }
+  if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) return nodeProblem(error.message)
+  const problem = shortened(error.hint === undefined ? error.message : `${error.message}; ${error.hint}`)
+  return { exitCode: NOT_RUNNABLE, trouble: problem, isFinal: true, isUnprompted: true }
 }
 
 function failedStart(errno: string, { command: [program], files }: Order): TaskEnd {
-  if (!OF_PROGRAM.test(errno)) return nodeTrouble(cannotStart(errno))
+  if (!OF_PROGRAM.test(errno)) return nodeProblem(cannotStart(errno))
   const isMissing = errno === 'ENOENT'
-  const trouble = shortened(isMissing ? noProgram(program!, files) : `${program} cannot be run: ${errno}`)
-  return { exitCode: isMissing ? NOT_FOUND : NOT_RUNNABLE, trouble, isFinal: true, isUnprompted: true }
+  const problem = shortened(isMissing ? noProgram(program!, files) : `${program} cannot be run: ${errno}`)
+  return {
+    exitCode: isMissing ? NOT_FOUND : NOT_RUNNABLE,
+    trouble: problem,
+    isFinal: true,
+    isUnprompted: true,
+  }
 }
 
 function taskEnd(
@@ -222,8 +227,8 @@ function taskEnd(
     return { exitCode: -1, trouble: 'it was killed because the store did not answer in time' }
   if (by === 'kill') return { exitCode: -1, trouble: 'its node had to stop it' }
   if (by === 'lost' || (exitCode < 0 && by === 'itself'))
-    return nodeTrouble('the process that watched it was ended')
+    return nodeProblem('the process that watched it was ended')
   if (by !== 'timeout') return { exitCode, trouble: lost.join(), isUnprompted: by === 'itself' }
-  const trouble = [`it took longer than ${order.timeoutMs / 1_000} s`, ...lost].join(', and ')
-  return { exitCode: TOOK_TOO_LONG, trouble, isUnprompted: true }
+  const problem = [`it took longer than ${order.timeoutMs / 1_000} s`, ...lost].join(', and ')
+  return { exitCode: TOOK_TOO_LONG, trouble: problem, isUnprompted: true }
 }

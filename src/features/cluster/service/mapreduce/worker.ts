@@ -121,9 +121,9 @@ export class MapReduceWorker implements MapreduceV1Service {
   private readonly shuffle: Shuffle
   private readonly sweeps: SerialTask
   private readonly checks: SerialTask
-  private lastTrouble: { readonly text: string; readonly atMs: number } | null = null
+  private lastProblem: { readonly text: string; readonly atMs: number } | null = null
   /** Why the scratch space failed its latest check; null if it passed. */
-  private scratchTrouble: string | null = null
+  private scratchProblem: string | null = null
   private isClosed = false
 
   constructor(given: TaskWorkerContext) {
@@ -141,10 +141,10 @@ export class MapReduceWorker implements MapreduceV1Service {
 
   /** The reason why this worker does not do its job; null if it is healthy. */
   get trouble(): string | null {
-    const { lastTrouble, scratchTrouble } = this
-    if (lastTrouble !== null && this.nowMs - lastTrouble.atMs < TROUBLED_MS)
-      return `it could not run its last task: ${lastTrouble.text}`
-    return scratchTrouble === null ? null : `it cannot store the data of tasks: ${scratchTrouble}`
+    const { lastProblem, scratchProblem } = this
+    if (lastProblem !== null && this.nowMs - lastProblem.atMs < TROUBLED_MS)
+      return `it could not run its last task: ${lastProblem.text}`
+    return scratchProblem === null ? null : `it cannot store the data of tasks: ${scratchProblem}`
   }
 
   hello(): number {
@@ -200,9 +200,9 @@ export class MapReduceWorker implements MapreduceV1Service {
         try {
           const act = order.isMap ? this.map(job, order, attempt) : this.reduce(job, order, attempt)
           attempt.report = { ...(await act), problem: attempt.warning }
-          this.lastTrouble = null
+          this.lastProblem = null
         } catch (error) {
-          if (error instanceof WorkerTrouble) this.lastTrouble = { text: error.message, atMs: this.nowMs }
+          if (error instanceof WorkerTrouble) this.lastProblem = { text: error.message, atMs: this.nowMs }
           // A task that this worker has stopped has not failed.
           attempt.report = controller.signal.aborted
             ? reportOf(OrderState.REFUSED, { problem: 'this worker has stopped the task' })
@@ -379,9 +379,9 @@ export class MapReduceWorker implements MapreduceV1Service {
     const { workplace } = this.given
     try {
       await workplace.append(CHECK_FILE, new Uint8Array(1)).finally(() => workplace.remove(CHECK_FILE))
-      this.scratchTrouble = null
+      this.scratchProblem = null
     } catch (error) {
-      this.scratchTrouble = (error as Error).message
+      this.scratchProblem = (error as Error).message
     }
     this.checks.in(CHECK_MS)
   }

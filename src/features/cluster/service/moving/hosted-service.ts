@@ -253,16 +253,16 @@ export class HostedService {
   }
 
   private reportHealth(): Promise<void> {
-    return this.reportTrouble(this.unfitness)
+    return this.reportProblem(this.unfitness)
   }
 
-  private async reportTrouble(trouble: string): Promise<void> {
+  private async reportProblem(problem: string): Promise<void> {
     const { node } = this.context
     const { grant } = this.seat!
-    const value = storedPlacement(this.xdr, node, trouble)
+    const value = storedPlacement(this.xdr, node, problem)
     const options = { lease: grant.lease, holder: grant }
     this.isReported = false
-    this.trouble = trouble
+    this.trouble = problem
     this.reportedRevision = await this.store.put(this.board.keys.at + node, value, options)
     this.isReported = true
   }
@@ -303,7 +303,7 @@ export class HostedService {
     const { board, xdr } = this
     const { keys, homeRevision, running } = board
     this.pauseTrying()
-    await this.reportTrouble(reason)
+    await this.reportProblem(reason)
     if (running === null) return
     const there = storedPlacement(xdr, running.node, reason)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, there)])
@@ -388,7 +388,7 @@ export class HostedService {
     context.onEvent('error', 'service.failed', `${context.name} does not start: ${reason}`)
     this.failedRevision = begunAt
     this.pauseTrying()
-    await this.reportTrouble(reason)
+    await this.reportProblem(reason)
     const rollBack =
       fallbackNode === null
         ? []

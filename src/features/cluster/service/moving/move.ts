@@ -35,7 +35,7 @@ const viewOf = (name: string, { running, candidates }: ServiceBoard): ServiceVie
   name,
   node: running?.node ?? null,
   candidates: [...candidates.keys()].sort(),
-  troubles: Object.fromEntries([...candidates].filter(([, trouble]) => trouble !== '')),
+  troubles: Object.fromEntries([...candidates].filter(([, problem]) => problem !== '')),
 })
 
 /**

@@ -46,8 +46,8 @@ export function serviceKeys(service: string): ServiceKeys {
   }
 }
 
-export const storedPlacement = (xdr: XdrBytes, node: string, trouble = ''): Uint8Array =>
-  xdr.encode(storedPlaceXdr, { format: 1, place: { node, trouble: cut(trouble) } })
+export const storedPlacement = (xdr: XdrBytes, node: string, problem = ''): Uint8Array =>
+  xdr.encode(storedPlaceXdr, { format: 1, place: { node, trouble: cut(problem) } })
 
 /** Truncates an error text to fit. A character takes at most three bytes. */
 const cut = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)

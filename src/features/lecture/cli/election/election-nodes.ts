@@ -23,7 +23,7 @@ const POLL_MS = 100
 /** Timeout in ms after which a node counts as stalled. */
 const ANSWER_MS = 1_000
 /** Time in ms allowed for all members to learn the winner after it is elected. */
-const NEWS_MS = 2_000
+const PROPAGATION_MS = 2_000
 const HINT = 'a node is a member if its file has services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}'
 
 type Answers = ReadonlyMap<string, Progress>
@@ -75,12 +75,12 @@ class Watch {
       const all = [...answers.values()]
       const knows = (one: Progress): boolean => one.election > election || one.winner !== NOBODY
       const isKnown = all.some(one => one.election >= election && knows(one))
-      if (isKnown && !isWon) endsAt = Math.min(endsAt, performance.now() + NEWS_MS)
+      if (isKnown && !isWon) endsAt = Math.min(endsAt, performance.now() + PROPAGATION_MS)
       isWon ||= isKnown
       const isOver = all.length > 0 && all.every(one => one.election >= election && knows(one))
       const lateMs = performance.now() - endsAt
       // Keep polling while the timeline holds back its latest steps, which it does until the next round of queries.
-      const isReported = !this.timeline.isWaiting || lateMs >= NEWS_MS
+      const isReported = !this.timeline.isWaiting || lateMs >= PROPAGATION_MS
       if (signal.aborted || ((isOver || lateMs >= 0) && isReported)) return answers
       if (!isOver) await delay(POLL_MS, undefined, { signal }).catch(() => {})
     }

@@ -79,8 +79,8 @@ function allocate({ arena }: Runtime, count: number): Mblk | null {
 
 async function allocateLater(runtime: Runtime, count: number): Promise<Mblk> {
   const { clock } = runtime
-  const end = after(clock.now(), milliseconds(WAIT_MS))
-  while (clock.now() < end) {
+  const deadline = after(clock.now(), milliseconds(WAIT_MS))
+  while (clock.now() < deadline) {
     await delay(runtime, POLL_MS)
     const head = allocate(runtime, count)
     if (head !== null) return head

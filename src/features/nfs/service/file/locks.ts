@@ -86,10 +86,10 @@ export class FileLocks implements Mirrored {
   /**
    * Checks that no other client has locked a path.
    * @param names - the path's segments; null if unknown, so that every lock in the export applies
-   * @param isWhole - whether everything below the path must be unlocked too
+   * @param isComplete - whether everything below the path must be unlocked too
    * @throws NfsFailure NFS3ERR_JUKEBOX if another client holds a lock; clients retry later
    */
-  admit(exported: Exported, names: ExportPath, isWhole: boolean, context: RpcContext): void {
+  admit(exported: Exported, names: ExportPath, isComplete: boolean, context: RpcContext): void {
     if (this.locks.size === 0) return
     let path = toWireName(exported.name)
     this.admitPath(path, context)
@@ -97,7 +97,7 @@ export class FileLocks implements Mirrored {
       path += `/${name}`
       this.admitPath(path, context)
     }
-    if (!isWhole && names !== null) return
+    if (!isComplete && names !== null) return
     for (const locked of this.locks.keys()) if (locked.startsWith(`${path}/`)) this.admitPath(locked, context)
   }
 

@@ -21,13 +21,13 @@ it.each<[string, Server[], number[], number | string, number]>([
   ['the first node waits for a store', [['0', 0], ['1', 5]], [1], 1, 5],
   ['all refuse', ['refuses', 'refuses'], [], 'refused 10.0.0.0', 0],
 ])('%s', async (_, servers, members, expected, virtualMs) => {
-  const began = performance.now()
+  const startedAt = performance.now()
   const endpoints = servers.map((server, index) => ({ ...at(index), index, server }))
   const choosing = chooseAmong(endpoints, async ({ address, server }, onFound) => {
     if (server === 'refuses') throw { code: `refused ${address}` }
     await new Promise(resolve => server === 'silent' || setTimeout(resolve, server[1]))
     onFound({ cluster: server[0], members: server[0] === '1' ? members.map(at) : [] })
-  }).then(({ endpoint }) => endpoint.index, error => error.code).then(result => [result, performance.now() - began])
+  }).then(({ endpoint }) => endpoint.index, error => error.code).then(result => [result, performance.now() - startedAt])
   await vi.runAllTimersAsync()
   expect(await choosing).toEqual([expected, virtualMs])
 })

@@ -28,7 +28,7 @@ export async function chooseAmong<P extends MemberAddress>(
   endpoints: readonly P[],
   ask: (endpoint: P, onFound: (found: FoundStore) => void) => Promise<unknown>,
 ): Promise<{ readonly endpoint: P; readonly found: FoundStore | null }> {
-  const began = performance.now()
+  const startedAt = performance.now()
   const all = endpoints.map((endpoint): Asked<P> => ({ endpoint, state: 'pending', found: null }))
   let wake = (): void => {}
   const calls = all.map(async one => {
@@ -49,7 +49,7 @@ export async function chooseAmong<P extends MemberAddress>(
   for (;;) {
     const { chosen, other, isMost } = compare(all)
     const minMs = !isMost ? AGREE_MS : all[0]!.state === 'pending' ? STAGGER_MS : 0
-    const leftMs = answeredAt + Math.max(minMs, 2 * (answeredAt - began)) - performance.now()
+    const leftMs = answeredAt + Math.max(minMs, 2 * (answeredAt - startedAt)) - performance.now()
     if (minMs === 0 || leftMs <= 0 || all.every(({ state }) => state !== 'pending')) {
       if (other !== undefined && (other === all[0] || !isMost))
         throw mixedStores(chosen.endpoint, other.endpoint)

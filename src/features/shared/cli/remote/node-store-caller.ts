@@ -270,10 +270,10 @@ export class NodeStoreCaller implements RpcCaller {
 
   /** Sends a call at most once. If it meets another store, it is not sent there, and the own one is searched. */
   private async once<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
-    const began = performance.now()
+    const startedAt = performance.now()
     try {
       const answer = await this.send(procedure, value)
-      this.callMs = Math.min(performance.now() - began, 2 * this.callMs || CALL_MS)
+      this.callMs = Math.min(performance.now() - startedAt, 2 * this.callMs || CALL_MS)
       return answer
     } catch (error) {
       if (!(error instanceof Misdirected)) throw error

@@ -12,7 +12,7 @@ import type { Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 import { NodeStoreCaller, type StoreTarget } from './node-store-caller.ts'
-import { patiently } from './patient-store.ts'
+import { retrying } from './retrying-store.ts'
 import { storeAddresses } from './store-address.ts'
 
 const ADDRESS_HINT =
@@ -59,7 +59,7 @@ export const storeOf = (invocation: Invocation): StoreClient => new StoreClient(
 
 /** For commands that follow a store: reads wait for an election or a restart. */
 export const followedStore = (caller: RpcCaller, invocation: Invocation): StoreClient =>
-  new StoreClient(new StoreV1Client(patiently(caller, invocation)))
+  new StoreClient(new StoreV1Client(retrying(caller, invocation)))
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

@@ -20,7 +20,7 @@ import { endChild } from '../../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
 import type { MemberEndpoints, StoreEndOptions, StoreQuestion } from '../store-end.ts'
 import { StoreProcess } from '../store-process.ts'
-import { type SuspendedProcess, takingTurns } from './taking-turns.ts'
+import { type SuspendedProcess, suspendedBetweenRounds } from './taking-turns.ts'
 
 const MEMBERS = 3
 const NUMBERS = Array.from({ length: MEMBERS }, (_, i) => i + 1)
@@ -88,7 +88,7 @@ function commitsArm(
       figures[commitsBy(clients)] = await perSecond(clients, seconds, warmupSeconds, isTrial)
     return figures
   }
-  return takingTurns([...members, caller], { name, title, run })
+  return suspendedBetweenRounds([...members, caller], { name, title, run })
 }
 
 export interface Members {

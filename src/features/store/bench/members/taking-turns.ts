@@ -13,7 +13,7 @@ export interface SuspendedProcess extends ArmProcess {
 }
 
 /** For a scenario with `keep`. */
-export function takingTurns(parts: readonly SuspendedProcess[], arm: Omit<Arm, 'parts'>): Arm {
+export function suspendedBetweenRounds(parts: readonly SuspendedProcess[], arm: Omit<Arm, 'parts'>): Arm {
   let suspended: readonly number[] = []
   let isEnding = false
   const resume = (): void => {

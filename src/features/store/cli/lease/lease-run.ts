@@ -55,7 +55,7 @@ async function runUnderLease(
   await out.beginDaemon(true)
   const machine = new HostMachine()
   const time = { clock: machine.clock, timers: timersOf(machine) }
-  const store = patientClient(invocation)
+  const store = retryingClient(invocation)
   const [ttlMs = TTL_MS, waitMs] = [args.number('ttl'), args.number('wait')]
   const held: Lease[] = []
   // While the store is down, no connection keeps this process alive.
@@ -83,7 +83,7 @@ async function runUnderLease(
  * A client that outwaits an outage once the store has answered. Until then an error ends the command, since the node's
  * name or the address may be wrong.
  */
-function patientClient(invocation: Invocation): StoreClient {
+function retryingClient(invocation: Invocation): StoreClient {
   // Ctrl-C must not abort store calls: the lease is released only after the program has ended.
   const api = storeApi(invocation, new AbortController().signal)
   const grant = api.grant.bind(api)

@@ -79,12 +79,12 @@ export class EtcdLink {
   ): Promise<EtcdReply<A>> {
     const { runtime } = this.host
     const { clock } = runtime
-    const end = after(clock.now(), this.timeout)
+    const deadline = after(clock.now(), this.timeout)
     let isUnsure = false
     for (let patienceMs = TIMEOUT_MS; ;) {
       let client: GrpcClient | null = null
       const request = requestFor(isUnsure)
-      const leftMs = Math.max(1, (end - clock.now()) / 1_000)
+      const leftMs = Math.max(1, (deadline - clock.now()) / 1_000)
       try {
         client = await this.client()
         return {
@@ -97,7 +97,8 @@ export class EtcdLink {
         if (!(error instanceof GrpcError || error instanceof StackError)) throw error
         isUnsure ||= client !== null
         if (error instanceof GrpcError && error.status === 'DEADLINE_EXCEEDED') patienceMs *= 2
-        if (this.isClosed || runtime.gone !== null || clock.now() >= end) throw this.lost(isUnsure, error)
+        if (this.isClosed || runtime.gone !== null || clock.now() >= deadline)
+          throw this.lost(isUnsure, error)
         if (client !== null) this.leave(client)
         await delay(this.host.runtime, RETRY_MS)
       }
@@ -248,12 +249,12 @@ export class EtcdLink {
         isLate = true
         reject(new StackError('ERR_TIMED_OUT', `${endpoint.address} port ${endpoint.port} does not answer`))
       })
-      const began = clock.now()
-      timers.arm(timer, after(began, milliseconds(this.connectMs.get(endpoint) ?? CONNECT_MS)))
+      const startedAt = clock.now()
+      timers.arm(timer, after(startedAt, milliseconds(this.connectMs.get(endpoint) ?? CONNECT_MS)))
       GrpcClient.connect(this.host, endpoint).then(
         client => {
           timers.cancel(timer)
-          const tookMs = (clock.now() - began) / 1_000
+          const tookMs = (clock.now() - startedAt) / 1_000
           this.connectMs.set(endpoint, Math.max(CONNECT_MS, Math.min(CONNECT_MS_MAX, 2 * tookMs)))
           if (isLate || this.isClosed) client.close()
           resolve(client)

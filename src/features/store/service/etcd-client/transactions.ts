@@ -50,7 +50,7 @@ export class Transactions {
     const change = { txn: await this.withoutPast(txn).catch(beforeSending), holder, request, signal }
     if (isReadOnly(txn)) return holder === null ? this.read(change.txn) : this.send(change, null)
     // The client may already have sent this change over another connection.
-    if (request !== null) return this.send(change, request, true).catch(unavailableIfUnsure)
+    if (request !== null) return this.send(change, request, true).catch(unavailableIfIndeterminate)
     for (let attempt = 1; ; attempt++)
       try {
         return await this.session.numbered(own => this.send(change, own))
@@ -144,7 +144,7 @@ class SessionOver extends StoreRefusal {
 }
 
 /** A client takes `session-lost` to mean that this attempt had no effect, and sends the change in a new session. */
-function unavailableIfUnsure(error: unknown): never {
+function unavailableIfIndeterminate(error: unknown): never {
   throw error instanceof SessionOver && error.mayHaveRun ? new StoreRefusal('etcd-away') : error
 }
 

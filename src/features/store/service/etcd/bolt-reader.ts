@@ -50,8 +50,8 @@ export class BoltReader {
     if (position + META_BYTES > this.file.size) return null
     const meta = this.file.read(position, META_BYTES).subarray(PAGE_HEAD_BYTES)
     const isMeta = meta.readUInt32LE(0) === MAGIC && meta.readUInt32LE(4) === VERSION
-    const isWhole = meta.readBigUInt64LE(56) === fnv1a(meta.subarray(0, 56))
-    return isMeta && isWhole && PAGE_SIZES.includes(meta.readUInt32LE(8)) ? meta : null
+    const isComplete = meta.readBigUInt64LE(56) === fnv1a(meta.subarray(0, 56))
+    return isMeta && isComplete && PAGE_SIZES.includes(meta.readUInt32LE(8)) ? meta : null
   }
 
   /** The entries of a bucket, in the order of their keys. @throws BoltFault */

@@ -1,7 +1,7 @@
 /** The operations that the etcd API needs from a store, whether single-node or replicated. */
 
 import type { Awaitable } from '../../../../distributed/rpc/stub-types.ts'
-import { gathering } from '../../../../distributed/store/client/gathered.ts'
+import { batching } from '../../../../distributed/store/client/change-batcher.ts'
 import type { People } from '../../../../distributed/store/people/people.ts'
 import type {
   PeopleCommand,
@@ -110,7 +110,7 @@ export class SingleStore implements EtcdStore {
   private readonly name: string
   private readonly clientUrls: () => readonly string[]
   /** Applies a change. Changes made in the same event-loop turn share one log entry. */
-  private readonly change = gathering(
+  private readonly change = batching(
     change => this.current().change(change).then(replyOf, refusalReply),
     async changes => this.current().changeAll(changes),
   )

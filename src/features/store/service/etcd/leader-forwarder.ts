@@ -48,7 +48,7 @@ export class LeaderForwarder {
     if (this.inFlight < AT_ONCE) this.inFlight++
     else await new Promise<void>(resolve => this.waiting.push(resolve))
     try {
-      return await this.patiently(action)
+      return await this.retrying(action)
     } catch (error) {
       throw isTemporary(error) ? etcdError('timed-out') : error
     } finally {
@@ -58,11 +58,11 @@ export class LeaderForwarder {
     }
   }
 
-  private async patiently<T>(action: (link: StoreConnection) => Promise<T>): Promise<T> {
+  private async retrying<T>(action: (link: StoreConnection) => Promise<T>): Promise<T> {
     const { runtime } = this.host
-    const end = after(runtime.clock.now(), milliseconds(TIMEOUT_MS))
+    const deadline = after(runtime.clock.now(), milliseconds(TIMEOUT_MS))
     const isBusy = (error: unknown): boolean =>
-      error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < end
+      error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < deadline
     return untilAnswered(runtime, BUSY_MS, async () => action(await this.connected()), isBusy)
   }
 

@@ -10,7 +10,7 @@ import type { EtcdStore } from './etcd-store.ts'
  * Number of election timeouts that an open stream waits for a new leader. Restarting a stream costs more than refusing
  * a call.
  */
-const PATIENCE = 3
+const LEADER_WAIT_TIMEOUTS = 3
 
 const isWanted = (call: CallHeaders): boolean => call.header('hasleader') === 'true'
 
@@ -63,7 +63,7 @@ export class RequireLeader {
   private check(): void {
     this.missed = hasLeader(this.store) ? 0 : this.missed + 1
     for (const stream of this.streams) {
-      if (!stream.isOver && this.missed < PATIENCE) continue
+      if (!stream.isOver && this.missed < LEADER_WAIT_TIMEOUTS) continue
       this.streams.delete(stream)
       if (stream.isOver) continue
       stream.onGone()

@@ -32,8 +32,8 @@ const CHECKS = {
   serializable_read: (store: EtcdStore) => store.read(NO_TXN),
   linearizable_read: (store: EtcdStore) => {
     failIf(!hasLeader(store), 'no-leader')
-    const trouble = store.memberTrouble()
-    if (trouble !== null) throw new Error(trouble)
+    const problem = store.memberTrouble()
+    if (problem !== null) throw new Error(problem)
     return store.txn(NO_TXN)
   },
 } as const

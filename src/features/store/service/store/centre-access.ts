@@ -6,7 +6,7 @@ import type { History } from '../../../../distributed/store/state/history.ts'
 import type { PeerIdentity, Trust } from '../../../../stack/transport/trust.ts'
 
 /** Callers that only a wildcard admits. */
-const STRANGERS = (['node', 'person', 'host'] as const).map(
+const WILDCARD_CALLERS = (['node', 'person', 'host'] as const).map(
   (kind): PeerIdentity => ({ kind, name: '*', groups: ['*'], serial: '', untilMs: Number.POSITIVE_INFINITY }),
 )
 
@@ -23,7 +23,7 @@ export function isBarred(
   if (peer === null) return true
   if (isReplicated && peer.kind === 'node') {
     // Any caller of `raft` can act as the leader. A centre must not work with a store that is open in this way.
-    if (STRANGERS.some(one => trust.refusalOf(RAFT_RULE, one) === null)) return true
+    if (WILDCARD_CALLERS.some(one => trust.refusalOf(RAFT_RULE, one) === null)) return true
     if (trust.refusalOf(RAFT_RULE, peer, true) === null) return false
   }
   return trust.refusalOf(CENTRE_KEYS_RULE, peer, true) !== null

@@ -14,8 +14,8 @@ import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 import type { ProductStatus } from '../../../shared/product-types.ts'
 import type { JoinCode } from '../../service/authority/issuer.ts'
+import { namesText, type UnconfirmedNode } from '../../service/authority/revocation-acks.ts'
 import type { AuthorityListing } from '../../service/authority/service.ts'
-import { namesText, type UnconfirmedNode } from '../../service/authority/uptake.ts'
 
 async function authorityClient(invocation: Invocation): Promise<ControlClient> {
   const named = invocation.args.string('node')

@@ -24,8 +24,8 @@ import { bindingOfCode, makeCode } from './codes.ts'
 import { isReplaced, recordAsLast, recordAsRevoked, revocationByName } from './last-certificate.ts'
 import { canonicalSubject } from './policy.ts'
 import type { AuthorityRecords, CertificateRecord, NodeGrant } from './records.ts'
+import { RevocationAcks } from './revocation-acks.ts'
 import { type ListReceipt, RevocationLists, type SignedList } from './revocation-lists.ts'
-import { Uptake } from './uptake.ts'
 
 export const CODE_MS = 3_600_000
 /**
@@ -67,7 +67,7 @@ export interface JoinCode extends NodeGrant {
 
 export class Issuer {
   readonly setup: IssuerSetup
-  readonly uptake: Uptake
+  readonly revocationAcks: RevocationAcks
   private readonly lists: RevocationLists
   /** The monotonic time at which the tables' running time was 0, in ms. */
   private readonly originMs: number
@@ -75,7 +75,7 @@ export class Issuer {
   constructor(setup: IssuerSetup) {
     const { signer, records, lifetimeMs } = setup
     this.setup = setup
-    this.uptake = new Uptake(records)
+    this.revocationAcks = new RevocationAcks(records)
     this.lists = new RevocationLists(signer, records)
     this.originMs = setup.monotonicMs() - records.runMs
     const pem = certificatesPem(signer.chain)
@@ -254,7 +254,7 @@ export class Issuer {
     records.changes++
     if (revoked.length > 0) {
       this.lists.outdate()
-      this.uptake.expectReceipts()
+      this.revocationAcks.expectReceipts()
     }
     for (const { serial, kind, name } of revoked) report('revoked', `${serial} of ${kind}:${name}`, by)
     return revoked
@@ -286,6 +286,6 @@ export class Issuer {
         'ERR_ACCESS',
         'only a node with its current certificate can confirm a revocation list',
       )
-    if (this.lists.accept(receipt)) this.uptake.confirm(name)
+    if (this.lists.accept(receipt)) this.revocationAcks.confirm(name)
   }
 }

@@ -246,8 +246,8 @@ export class AuthorityRecords {
   /** @throws StackError `ERR_BUSY` */
   addCertificate(record: CertificateRecord, nowMs: number): void {
     this.forget(one => {
-      const keptMs = one.revoked === null || one.kind === 'node' ? 0 : OLD_REVOCATION_MS
-      return one.untilMs < nowMs && (one.endRunMs ?? 0) + keptMs <= this.runMs
+      const retentionMs = one.revoked === null || one.kind === 'node' ? 0 : OLD_REVOCATION_MS
+      return one.untilMs < nowMs && (one.endRunMs ?? 0) + retentionMs <= this.runMs
     })
     if (this.refusalOf(record) !== null) this.makeRoom(record, nowMs)
     const refusal = this.refusalOf(record)

@@ -41,9 +41,9 @@ import { Logins } from './logins.ts'
 import { RECEIPT_FIELD, RECEIPT_PATH, RECEIPT_VERSION, readReceipt } from './receipts.ts'
 import { type CertificateRecord, type NodeGrant, type ShownCertificate, shownOf } from './records.ts'
 import { openRecords, type RecordsFile } from './records-file.ts'
+import { namesText, type UnconfirmedNode } from './revocation-acks.ts'
 import type { ListReceipt, SignedList } from './revocation-lists.ts'
 import { AUTHORITY_PORT, type AuthorityConfig, REVOCATION_REASONS } from './settings.ts'
-import { namesText, type UnconfirmedNode } from './uptake.ts'
 
 export interface AuthorityListing {
   /** Fingerprint of the root. */
@@ -197,7 +197,7 @@ export class AuthorityService {
   /** The warning while a revocation is overdue at a node. The authority itself still does its job. @internal */
   overdueRevocation(): { readonly message: string; readonly hint: string } | null {
     const { issuer, config } = this
-    const late = issuer.uptake.overdue(config.refresh + RECEIPT_MS, issuer.readClocks())
+    const late = issuer.revocationAcks.overdue(config.refresh + RECEIPT_MS, issuer.readClocks())
     if (late.length === 0) return null
     return {
       message: `a revocation is not confirmed by ${namesText(late)}`,
@@ -207,7 +207,8 @@ export class AuthorityService {
 
   private reviewReceiptsLater(): void {
     const { clock, timers } = this.context.host.runtime
-    if (this.closing.signal.aborted || this.receiptTimer.armed || this.issuer.uptake.isComplete) return
+    if (this.closing.signal.aborted || this.receiptTimer.armed || this.issuer.revocationAcks.isComplete)
+      return
     timers.arm(this.receiptTimer, after(clock.now(), milliseconds(RECEIPT_REVIEW_MS)))
   }
 
@@ -376,7 +377,7 @@ export class AuthorityService {
   list(): AuthorityListing {
     const { records, wallMs } = this.issuer.setup
     const nowMs = wallMs()
-    const unconfirmed = this.issuer.uptake.unconfirmed()
+    const unconfirmed = this.issuer.revocationAcks.unconfirmed()
     const all = [...records.certificates.values()]
     const last = new Map(all.filter(({ kind }) => kind === 'node').map(one => [one.name, one]))
     return {
@@ -410,11 +411,11 @@ export class AuthorityService {
 
   /** Accepts a node's receipt for a revocation list. @internal */
   async confirm({ chain }: Pick<KeyHolder, 'chain'>, receipt: ListReceipt): Promise<void> {
-    const { uptake } = this.issuer
-    const wasComplete = uptake.isComplete
+    const { revocationAcks } = this.issuer
+    const wasComplete = revocationAcks.isComplete
     this.issuer.acceptReceipt(chain, receipt)
     // Nodes confirm again after a restart, so a write for each receipt is not worth its cost.
-    if (!wasComplete && uptake.isComplete) void this.saveOrWarn()
+    if (!wasComplete && revocationAcks.isComplete) void this.saveOrWarn()
   }
 
   close(): Promise<void> {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { makeTestRuntime } from '../../../../stack/checks/testing/runtime.ts'
-import { Guesses } from './guesses.ts'
+import { LoginThrottle } from './login-throttle.ts'
 import { PasswordVerifier } from './password-verifier.ts'
 import { hashPassword, isPassword, type Scrypt, scryptOnThread } from './passwords.ts'
 
@@ -62,22 +62,22 @@ describe('service/people', () => {
   })
 
   it('the pause of an address doubles up to a minute, covers its /64, and is forgotten', () => {
-    const guesses = new Guesses()
+    const throttle = new LoginThrottle()
     const pauses = Array.from({ length: 12 }, (_, i) => {
-      guesses.failed(`user${i}`, `fd00::${i + 1}`, 0)
-      return guesses.waitMs('other', 'fd00::1:2:3:4', 0) / 1_000
+      throttle.failed(`user${i}`, `fd00::${i + 1}`, 0)
+      return throttle.waitMs('other', 'fd00::1:2:3:4', 0) / 1_000
     })
     expect(pauses).toEqual([0, 0, 0, 0, 1, 2, 4, 8, 16, 32, 60, 60])
-    expect(guesses.waitMs('other', 'fd00:0:0:1::1', 0)).toBe(0)
-    guesses.failed('other', 'fd00::1', 3_600_000)
-    expect(guesses.waitMs('other', 'fd00::1', 3_600_000)).toBe(0)
+    expect(throttle.waitMs('other', 'fd00:0:0:1::1', 0)).toBe(0)
+    throttle.failed('other', 'fd00::1', 3_600_000)
+    expect(throttle.waitMs('other', 'fd00::1', 3_600_000)).toBe(0)
   })
 
   it('strangers delay a user by five seconds at most, and not at a familiar address', () => {
-    const guesses = new Guesses()
-    guesses.succeeded('alice', '10.0.0.1')
-    for (let i = 0; i < 100; i++) guesses.failed('alice', `10.9.9.${i}`, 0)
-    expect([guesses.waitMs('alice', '10.0.0.2', 0), guesses.waitMs('alice', '10.0.0.1', 0)]).toEqual([
+    const throttle = new LoginThrottle()
+    throttle.succeeded('alice', '10.0.0.1')
+    for (let i = 0; i < 100; i++) throttle.failed('alice', `10.9.9.${i}`, 0)
+    expect([throttle.waitMs('alice', '10.0.0.2', 0), throttle.waitMs('alice', '10.0.0.1', 0)]).toEqual([
       5_000, 0,
     ])
   })

@@ -8,7 +8,7 @@ import { isValidName } from '../../../../distributed/store/people/records.ts'
 import type { PasswordHash, UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import { Guesses, networkOf } from './guesses.ts'
+import { LoginThrottle, networkOf } from './login-throttle.ts'
 import { hashPassword, isPassword, type Scrypt, scryptOf } from './passwords.ts'
 
 /** Most hashes at once. Node's thread pool has four threads, and the disk needs some of them. */
@@ -42,7 +42,7 @@ const desks = new WeakMap<Runtime, PasswordVerifier>()
 export class PasswordVerifier {
   private readonly runtime: Runtime
   private readonly derive: Scrypt
-  private readonly guesses = new Guesses()
+  private readonly throttle = new LoginThrottle()
   /** Waiting attempts by address. Addresses take turns, so a flood from one delays the others little. */
   private readonly waiting = new Map<string, (() => void)[]>()
   private waitingCount = 0
@@ -81,10 +81,10 @@ export class PasswordVerifier {
       this.refuseIfEarly(name, address)
       const user = await find()
       if (await isPassword(this.derive, user?.password ?? null, password)) {
-        this.guesses.succeeded(name, address)
+        this.throttle.succeeded(name, address)
         return user!
       }
-      this.guesses.failed(name, address, this.nowMs)
+      this.throttle.failed(name, address, this.nowMs)
       this.runtime.event(
         'warn',
         'login.failed',
@@ -99,7 +99,7 @@ export class PasswordVerifier {
   }
 
   private refuseIfEarly(name: string, address: string): void {
-    const waitMs = this.guesses.waitMs(name, address, this.nowMs)
+    const waitMs = this.throttle.waitMs(name, address, this.nowMs)
     if (waitMs > 0) throw new TooManyAttempts(waitMs)
   }
 

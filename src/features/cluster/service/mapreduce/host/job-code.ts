@@ -32,12 +32,12 @@ export class ThreadCode {
       return this.steps
     }
     const read = new Set<string>()
-    const stopNoting = noteReads(read)
+    const stopTracking = noteReads(read)
     try {
       this.steps = await loadSteps(this.spec, verified)
       return this.steps
     } finally {
-      stopNoting()
+      stopTracking()
       // Also after a failure, which a half-saved file may have caused.
       for (const file of this.spec.code?.files ?? []) checkFile(file)
       this.checkLoaded([...read, ...requiredFiles()])

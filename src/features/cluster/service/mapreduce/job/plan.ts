@@ -47,7 +47,7 @@ const SLOW_MS = 3_000
 /** Time after which a task counts as slow while no other has finished for comparison, in ms. */
 const ALONE_MS = 20_000
 /** Number of times that one worker may fail one task for its own trouble, before the job fails. */
-const TROUBLES_MAX = 8
+const PROBLEMS_MAX = 8
 
 export const NOT_MADE: Made = { attempt: '', worker: '', address: '' }
 
@@ -203,7 +203,7 @@ export class JobPlan {
     task.running.delete(attempt)
     const count = (task.troubles.get(worker.name) ?? 0) + 1
     task.troubles.set(worker.name, count)
-    if (count >= TROUBLES_MAX && task.made === null && task.running.size === 0) this.problem ??= problem
+    if (count >= PROBLEMS_MAX && task.made === null && task.running.size === 0) this.problem ??= problem
   }
 
   /** @param bad - the record at which it failed, if that is known */

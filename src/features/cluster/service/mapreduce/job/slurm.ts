@@ -56,7 +56,7 @@ export async function runSlurmJob(
   const cancel = (): Promise<unknown> =>
     Promise.allSettled(['map', 'reduce', 'end'].map(kind => run('scancel', [`--name=${name}-${kind}`])))
   signal.addEventListener('abort', cancel, { once: true })
-  const began = performance.now()
+  const startedAt = performance.now()
   let failure: unknown
   try {
     progress(`map: ${job.maps} tasks at Slurm`)
@@ -78,7 +78,7 @@ export async function runSlurmJob(
   rmSync(folder, { recursive: true, force: true })
   if (hasEnded)
     return {
-      seconds: Math.round(performance.now() - began) / 1_000,
+      seconds: Math.round(performance.now() - startedAt) / 1_000,
       maps: job.maps,
       jobs,
       warnings: reported,

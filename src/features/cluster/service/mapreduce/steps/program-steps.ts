@@ -25,9 +25,9 @@ const environmentOf = ({ file }: Origin): Record<string, string> => ({
 
 export const programMapper =
   (command: string, folder = '.'): Mapper =>
-  async (batches, assignee, origin, skip) => {
-    const line = (bytes: Buffer, from: number, to: number): void => assignee.line(bytes, from, to)
-    const chunks = chunksOf(notingBytes(batches, origin), skip)
+  async (batches, sink, origin, skip) => {
+    const line = (bytes: Buffer, from: number, to: number): void => sink.line(bytes, from, to)
+    const chunks = chunksOf(trackingBytes(batches, origin), skip)
     const first = chunks.next()
     // As in Hadoop, a program with no input produces no output.
     if (first.done === true) return
@@ -45,7 +45,7 @@ const runStep: typeof runStepProgram = (program, input) =>
  * Records the range of input given to a program. The range starts at the first line, since a program may buffer any of
  * its input.
  */
-function* notingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<Lines> {
+function* trackingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<Lines> {
   let start: number | undefined
   for (const batch of batches) {
     start ??= batch.position + batch.from
@@ -55,7 +55,7 @@ function* notingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<Lin
 }
 
 /** @param chunks - whole lines, each with its LF */
-function* notingKeys(program: string, chunks: Iterable<Buffer>): Generator<Buffer> {
+function* trackingKeys(program: string, chunks: Iterable<Buffer>): Generator<Buffer> {
   let first: string | undefined
   for (const chunk of chunks) {
     first ??= keyAt(chunk, 0)
@@ -102,7 +102,7 @@ export function* chunksOf(batches: Iterable<Lines>, skip: ReadonlySet<number>): 
 export const programReducer =
   (command: string, folder = '.'): Reducer =>
   async (merge, output, skip) => {
-    const chunks = notingKeys('the program', mergedLines(merge, skip))
+    const chunks = trackingKeys('the program', mergedLines(merge, skip))
     const first = chunks.next()
     if (first.done === true) return
     const line = (bytes: Buffer, from: number, to: number): void => output.line(bytes, from, to)
@@ -137,7 +137,7 @@ export const programCombine = (command: string, folder = '.'): Combine => ({
     for (const { lines } of outputs)
       await runStep(
         { command, folder, environment: {}, line },
-        notingKeys('the program that combines', [lines.bytes.subarray(0, lines.size)]),
+        trackingKeys('the program that combines', [lines.bytes.subarray(0, lines.size)]),
       )
   },
 })

@@ -17,7 +17,7 @@ export interface RecordSink {
 /** @param skip - positions of lines that are left out */
 export type Mapper = (
   batches: Iterable<Lines>,
-  assignee: RecordSink,
+  sink: RecordSink,
   origin: Origin,
   skip: ReadonlySet<number>,
 ) => void | Promise<void>

@@ -127,9 +127,9 @@ async function fails(
   skip: ReadonlySet<number>,
 ): Promise<boolean> {
   // With a fold, really collect the records: a non-numeric value must fail here too.
-  const assignee = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
+  const sink = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
   try {
-    await mapper(batches, assignee, origin, skip)
+    await mapper(batches, sink, origin, skip)
     return false
   } catch {
     return true

@@ -3,7 +3,7 @@ import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { StoreV1Client } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { patiently } from './patient-store.ts'
+import { retrying } from './retrying-store.ts'
 
 function storeThat(answer: () => unknown) {
   const seen = { calls: 0, notes: [] as string[] }
@@ -15,7 +15,7 @@ function storeThat(answer: () => unknown) {
     out: { note: (text: string) => seen.notes.push(text) },
     signal: new AbortController().signal,
   }
-  return { seen, store: new StoreClient(new StoreV1Client(patiently({ call } as RpcCaller, follower, 300))) }
+  return { seen, store: new StoreClient(new StoreV1Client(retrying({ call } as RpcCaller, follower, 300))) }
 }
 
 it('a watch without a leader warns once, and gives up in the end', async () => {

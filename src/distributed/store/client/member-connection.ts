@@ -39,13 +39,13 @@ export interface LineOwner<Api extends GroupApi> {
   readonly program: GroupProgram<Api>
   /** Ids of the stores that it has used, the present one first; empty until it has found one. */
   readonly used: readonly bigint[]
-  readonly current: MemberLine<Api>
+  readonly current: MemberConnection<Api>
   /** True if the reply comes from another store, false if from this one, and null if it does not say. */
   isOther(reply: MembersTold): boolean | null
   /** Called with each answer to a query that does not come from another store. */
-  onReply(line: MemberLine<Api>, reply: MembersTold): void
+  onReply(connection: MemberConnection<Api>, reply: MembersTold): void
   /** Called when a line has found no member of the store. */
-  onMiss(line: MemberLine<Api>): void
+  onMiss(connection: MemberConnection<Api>): void
 }
 
 /** A member that relays a line's connections. */
@@ -63,7 +63,7 @@ interface Connection<Api> {
   greeting: MembersTold | null
 }
 
-export class MemberLine<Api extends GroupApi = StoreV1Client> {
+export class MemberConnection<Api extends GroupApi = StoreV1Client> {
   readonly endpoint: MemberAddress
   /** Null for a direct line. */
   readonly relay: LineRelay | null
@@ -141,10 +141,10 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
 
   /** Makes the link's first connection, whose calls wait for a server that restarts. @throws RpcError */
   async connect(timeoutMs: number | undefined): Promise<void> {
-    const began = this.now
+    const startedAt = this.now
     const connection = this.open({ persistent: true, ...(timeoutMs === undefined ? {} : { timeoutMs }) })
     await connection.client.ready()
-    this.roundTripMs ||= (this.now - began) / 1_000
+    this.roundTripMs ||= (this.now - startedAt) / 1_000
   }
 
   private open(options?: { readonly persistent: boolean; readonly timeoutMs?: number }): Connection<Api> {
@@ -200,11 +200,11 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   }
 
   private async query(api: Api): Promise<MembersTold> {
-    const began = this.now
+    const startedAt = this.now
     const reply = await api.members()
-    const ms = Math.max(1, this.now - began) / 1_000
+    const ms = Math.max(1, this.now - startedAt) / 1_000
     // A member holds its answer back during an election.
-    if (this.roundTripMs > 0 && lacksLeader(reply)) return reply
+    if (this.roundTripMs > 0 && isLeaderless(reply)) return reply
     // One late answer must not delay the next failover, but two show that the link has become slow.
     this.roundTripMs = Math.min(ms, this.queryMs)
     this.queryMs = ms
@@ -267,7 +267,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
     if (isOther === true) return this.drop()
     this.noteAnswer(isOther === false || reply.cluster !== 0n)
     this.owner.onReply(this, reply)
-    if (lacksLeader(reply) && this.mayHaveMoved(connection)) this.drop()
+    if (isLeaderless(reply) && this.mayHaveMoved(connection)) this.drop()
   }
 
   /** Whether to resolve the name again. The server may be a removed member, and the name that of its replacement. */
@@ -318,7 +318,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
 
 export const keyOfEndpoint = ({ address, port }: MemberAddress): string => `${address} ${port}`
 
-const lacksLeader = ({ stage, members }: MembersTold): boolean =>
+const isLeaderless = ({ stage, members }: MembersTold): boolean =>
   stage === MemberStage.FOLLOWING && !members.some(one => one.leads)
 
 /** Marks the failure of a check that has recorded its result. */

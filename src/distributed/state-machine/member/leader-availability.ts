@@ -15,7 +15,7 @@ interface AbsenceOptions {
 }
 
 /** Each leadership has its own instance. */
-export class Absence {
+export class LeaderAvailability {
   private readonly options: AbsenceOptions
   private readonly ledSince: number
   private asking: Promise<boolean> | null = null

@@ -20,7 +20,7 @@ const LOCKED = 'locked' satisfies RefusalReason
 /** A change that was refused for locked keys is retried separately, so that the rest of its batch does not wait. */
 export const hitLocks = (reply: TxnReply): boolean => !reply.isDone && reply.refusal === LOCKED
 
-class Gathered {
+class ChangeBatcher {
   private readonly send: Send
   private changes: Change[] = []
   private waiting: Waiting[] = []
@@ -63,26 +63,26 @@ class Gathered {
  * Batches eligible changes made in one turn, and sends the others individually.
  * @param all - applies several changes, without waiting for locked keys
  */
-export function gathering(
+export function batching(
   alone: (change: Change) => Promise<TxnReply>,
   all: (changes: readonly Change[]) => Promise<readonly TxnReply[]>,
 ): (change: Change) => Promise<TxnReply> {
-  return gatheringWith(alone, async changes =>
+  return batchingWith(alone, async changes =>
     (await all(changes)).map((reply, i) => (hitLocks(reply) ? alone(changes[i]!) : reply)),
   )
 }
 
-/** Like {@link gathering}, but `several` itself retries the changes that meet locked keys. */
-export function gatheringWith(
+/** Like {@link batching}, but `several` itself retries the changes that meet locked keys. */
+export function batchingWith(
   alone: (change: Change) => Promise<TxnReply>,
   several: Send,
 ): (change: Change) => Promise<TxnReply> {
-  const gathered = new Gathered(async changes =>
+  const batcher = new ChangeBatcher(async changes =>
     changes.length === 1 ? [alone(changes[0]!)] : several(changes),
   )
   return change => {
     const bytes = bytesToGather(change)
-    return bytes === null ? alone(change) : gathered.add(change, bytes)
+    return bytes === null ? alone(change) : batcher.add(change, bytes)
   }
 }
 

@@ -6,7 +6,7 @@ import type { CentreCall } from './call-centre.ts'
 const SILENCE_MS = 120_000
 
 /** @returns a call for questions. It gives null in place of a failure, until no centre has answered for too long. */
-export function keepAsking(
+export function retryingCall(
   call: CentreCall,
 ): <Answer>(name: string, request: unknown) => Promise<Answer | null> {
   let answeredMs = performance.now()

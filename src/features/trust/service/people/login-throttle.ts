@@ -28,7 +28,7 @@ interface Failures {
   readonly pauseMs: number
 }
 
-export class Guesses {
+export class LoginThrottle {
   private readonly failures = new BoundedMap<string, Failures>(ENTRIES_MAX)
   /** Pairs of address and user that had a successful login. */
   private readonly familiar = new BoundedMap<string, true>(ENTRIES_MAX)

@@ -26,7 +26,7 @@ const PAUSE_MAX_MS = 5_000
  */
 export type WaitReason = 'away' | 'busy'
 
-export interface PatienceOptions {
+export interface RetryOptions {
   /** The server's name, for messages. */
   readonly name: string
   /** How long a call waits for an unreachable server, in ms. */
@@ -37,18 +37,18 @@ export interface PatienceOptions {
   readonly onWaiting: ((reason: WaitReason | null) => void) | undefined
 }
 
-export class PatientCaller implements RpcCaller {
+export class RetryingCaller implements RpcCaller {
   /** The underlying caller, for calls that block by design. */
   readonly caller: RpcClient
   private readonly runtime: Runtime
-  private readonly options: PatienceOptions
+  private readonly options: RetryOptions
   private readonly callOptions: RpcCallOptions
   private readonly timer = new Timer(() => this.check())
   private outstanding = 0
   private repliedAt = 0
   private reason: WaitReason | null = null
 
-  constructor(caller: RpcClient, runtime: Runtime, options: PatienceOptions) {
+  constructor(caller: RpcClient, runtime: Runtime, options: RetryOptions) {
     this.caller = caller
     this.runtime = runtime
     this.options = options

@@ -18,7 +18,7 @@ export interface StoreFollower {
 }
 
 /** Repeats reads while the store is away. A store that has never answered is not waited for: it may not exist. */
-export function patiently(caller: RpcCaller, { out, signal }: StoreFollower, awayMs = OUTAGE_MS): RpcCaller {
+export function retrying(caller: RpcCaller, { out, signal }: StoreFollower, awayMs = OUTAGE_MS): RpcCaller {
   let hasAnswered = false
   return {
     call: async (procedure, value) => {

@@ -11,7 +11,7 @@ export type SourceState = Pick<Item<unknown>, 'size' | 'times'>
  * @param stat - returns the file's state now; null if it was deleted
  * @throws StackError `ERR_CONFLICT`
  */
-export async function* steadyBytes(
+export async function* consistentBytes(
   path: string,
   before: SourceState,
   read: () => AsyncIterable<FileChunk>,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { findSoon } from './young-node.ts'
+import { findSoon } from './starting-node.ts'
 
 const { signal } = new AbortController()
 const missing = new StackError('ERR_NOT_FOUND', 'nobody has joined')

@@ -16,7 +16,7 @@ export function namesText(names: readonly string[]): string {
   return names.slice(0, NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }
 
-export class Uptake {
+export class RevocationAcks {
   private readonly records: AuthorityRecords
   /** For each node that owes a receipt, the time of its oldest unconfirmed revocation, or of the authority's start. */
   private readonly owedSince = new Map<string, number>()
