@@ -3,12 +3,12 @@
 import type { ProductLabNode } from '../features/shared/product-types.ts'
 import type { InprocOptions as CoreOptions } from '../lab/inproc/inproc-lab.ts'
 import type { InprocPlace as CorePlace } from '../lab/inproc/node-place.ts'
-import type { LifeListener } from '../lab/plugin.ts'
+import type { LifeListener } from '../lab/lab-feature.ts'
 import type { LabNode as CoreNode, Topology as CoreTopology } from '../lab/topology/topology.ts'
 import type { CreationListener, Node } from './node-class.ts'
 import type { NodeConfig } from './node-types.ts'
 
-/** A node of a lab, with all derived settings filled in. Plug-ins may add fields. @sealed */
+/** A node of a lab, with all derived settings filled in. Features may add fields. @sealed */
 export interface LabNode extends ProductLabNode, CoreNode {}
 
 /** A lab as plain data: the settings of its file, with all defaults and derived addresses filled in. @sealed */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { checkNodeConfig } from './config/config.ts'
 import { Node } from './node.ts'
-import type { NodeFeature } from './plugin.ts'
+import type { NodeFeature } from './node-feature.ts'
 
 const start = (features: readonly NodeFeature[], name = 'n1'): Promise<Node> =>
   Node.open(features, checkNodeConfig(features, { version: 1, name, services: { echo: true } }), {

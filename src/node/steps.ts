@@ -49,13 +49,13 @@ export interface AgentHooks<Host> {
   ending(node: Host): void
 }
 
-/** Begins the step of each plug-in in turn, and yields those for which the caller must wait before the next. */
+/** Begins the step of each feature in turn, and yields those for which the caller must wait before the next. */
 export function* stepsOf<Hooks>(
-  plugins: readonly Hooks[],
-  step: (plugin: Hooks) => HookWork,
+  features: readonly Hooks[],
+  step: (feature: Hooks) => HookWork,
 ): Generator<Promise<void>> {
-  for (const plugin of plugins) {
-    const work = step(plugin)
+  for (const feature of features) {
+    const work = step(feature)
     if (work !== undefined) yield work
   }
 }

@@ -1,10 +1,10 @@
-/** The list of lab events is generated from the rules by which the core and the plug-ins parse them. */
+/** The list of lab events is generated from the rules by which the core and the features parse them. */
 
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { labActions } from '../../src/lab/file/events/actions.ts'
 import type { FLOWS_OPTIONS } from '../../src/lab/file/events/workload-options.ts'
-import type { ActionRules } from '../../src/lab/plugin.ts'
+import type { ActionRules } from '../../src/lab/lab-feature.ts'
 import type { LabAction } from '../../src/lab/topology/topology.ts'
 import { WORKLOAD_FLOWS_MAX } from '../../src/node/flows/orders.ts'
 

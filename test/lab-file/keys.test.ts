@@ -4,12 +4,12 @@
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
+import { declaredNodeKeys, passedIn } from '../../src/lab/file/feature-settings.ts'
 import { KEY_SUPPORT } from '../../src/lab/file/key-support.ts'
-import { declaredNodeKeys, passedIn } from '../../src/lab/file/plugin-settings.ts'
-import { labHooks } from '../../src/lab/plugin.ts'
+import { labHooks } from '../../src/lab/lab-feature.ts'
 import { schemaKeys } from './schema-keys.ts'
 
-it('the table and the plug-ins have exactly the keys of the schema', () => {
+it('the table and the features have exactly the keys of the schema', () => {
   const { lab, node, link } = schemaKeys()
   const atTop = labHooks(FEATURES).flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
   const onNodes = declaredNodeKeys(FEATURES).flatMap(({ keys = {} }) => Object.keys(keys))

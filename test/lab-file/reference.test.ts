@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
-import { labSchema } from '../../src/lab/file/plugin-settings.ts'
+import { labSchema } from '../../src/lab/file/feature-settings.ts'
 import { generatedBy, jsonSchemaOf, keysPage, undescribedKeys } from '../support/key-tables.ts'
 
 const SEE = {

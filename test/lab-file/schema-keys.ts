@@ -1,7 +1,7 @@
 /** The keys that the schema of lab files has at its top, for nodes and for links. */
 import { toJsonSchema } from '@valibot/to-json-schema'
 import { FEATURES } from '../../src/entry/features.ts'
-import { labSchema } from '../../src/lab/file/plugin-settings.ts'
+import { labSchema } from '../../src/lab/file/feature-settings.ts'
 
 export interface Shape {
   readonly properties?: Record<string, Shape>

@@ -1,5 +1,5 @@
 // @module-tag short
-/** The reference of node files is generated from the schemas of the core and of all plug-ins. */
+/** The reference of node files is generated from the schemas of the core and of all features. */
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { nodeSchema } from '../../src/node/config/schema.ts'

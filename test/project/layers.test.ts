@@ -164,7 +164,7 @@ describe('check-layers', () => {
     ['a lab in a service', 'src/features/f/service/a.ts', `import '../lab/x.ts'`, 'not features/*'],
     ['a command in a lab', 'src/features/f/lab/a.ts', `import '../cli/x.ts'`, 'not features/*/cli'],
     [
-      'a list of plug-ins in a command',
+      'a list of features in a command',
       'src/tools/cli/a.ts',
       `import '../../entry/features.ts'`,
       'which re-exports folders above',
@@ -251,15 +251,15 @@ describe('check-layers', () => {
     ])
   })
 
-  it('puts node/plugin.ts above the folders whose hooks it joins', () => {
-    const node = { 'src/node/node.ts': `import type { NodeFeature } from './plugin.ts'` }
+  it('puts node/node-feature.ts above the folders whose hooks it joins', () => {
+    const node = { 'src/node/node.ts': `import type { NodeFeature } from './feature.ts'` }
     const type = `import type { Node } from './node.ts'`
-    expect(judged({ 'src/node/plugin.ts': type })).toEqual([])
-    expect(judged({ ...node, 'src/node/plugin.ts': type })).toEqual([
-      expect.stringMatching(/^src\/node\/node.ts:1: .*; not node\/plugin.ts$/),
+    expect(judged({ 'src/node/node-feature.ts': type })).toEqual([])
+    expect(judged({ ...node, 'src/node/node-feature.ts': type })).toEqual([
+      expect.stringMatching(/^src\/node\/node.ts:1: .*; not node\/feature.ts$/),
       expect.stringContaining('in a circle'),
     ])
-    expect(judged({ 'src/node/plugin.ts': `import type { Lab } from '../lab/sim/lab.ts'` })).toEqual([
+    expect(judged({ 'src/node/node-feature.ts': `import type { Lab } from '../lab/sim/lab.ts'` })).toEqual([
       expect.stringMatching(/; not lab\/sim$/),
     ])
     expect(judged({ 'src/node/features.ts': type })).toEqual([expect.stringMatching(/; not node$/)])

@@ -30,13 +30,13 @@ const STACK = on(
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
   ...on('node', 'features.ts base loop tasks services flows dns config modules network links'),
-  ...on('node', 'plumbing status watch guard running processors . control gateway process plugin.ts'),
+  ...on('node', 'plumbing status watch guard running processors . control gateway process node-feature.ts'),
 ]
 const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
 const LAB = on(
   'lab',
-  'base topology player plugin.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward flows sim play kinds keeper',
+  'base topology player lab-feature.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward flows sim play kinds keeper',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
 const LIBRARIES = on(
@@ -51,7 +51,7 @@ const PART_BY_FOLDER = {
   client: SERVICES,
   cli: COMMANDS,
   bench: COMMANDS,
-  'plugin.ts': COMMANDS,
+  'feature.ts': COMMANDS,
   'product-feature.ts': COMMANDS,
 }
 /** A service sees sockets, and not the protocols behind them. */

@@ -1,6 +1,6 @@
 /** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
 
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import type { StartContext } from '../../node/steps.ts'
 import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { text } from '../../node/base/check-request.ts'
-import type { RouteHandler } from '../../node/control/control-plugin.ts'
+import type { RouteHandler } from '../../node/control/control-hooks.ts'
 import type { BalancerStatus, FarmRequest } from '../../node/control/farm-messages.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { ProductNode } from '../shared/product-types.ts'

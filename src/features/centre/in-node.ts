@@ -1,7 +1,7 @@
 /** The centre in a `Node`: the follower of a managed one, and the metrics of a centre. */
 
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'

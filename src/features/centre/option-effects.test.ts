@@ -53,7 +53,7 @@ const DECLARED = optionsWith(
 const isIn = (path: TreePath, key: TreePath) => key.every((word, at) => word === path[at])
 
 describe('the effects of options', () => {
-  it('are declared by the core or a plug-in, if only as harmless, for each that accepts a path', () => {
+  it('are declared by the core or a feature, if only as harmless, for each that accepts a path', () => {
     const harmless = optionsWith(FEATURES, 'harmless').map(key => key.join('.'))
     const declared = [...optionsWith(FEATURES, 'runs', 'writes', 'serves', 'foreign'), ...OWN_KEYS]
     const undeclared = OPTIONS.filter(({ takesPath }) => takesPath)

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { port, text, whole } from '../../node/base/check-request.ts'
 import type { ControlContext } from '../../node/control/context.ts'
-import type { RouteHandler } from '../../node/control/control-plugin.ts'
+import type { RouteHandler } from '../../node/control/control-hooks.ts'
 import type { RpcOptions } from '../../node/control/rpc-messages.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'

@@ -1,6 +1,6 @@
 /** The key `transport` of node files, which moves all RPC of a node from TCP to a user's transport. */
 import * as v from 'valibot'
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
 
 export const transportKey = (text: string) =>

@@ -1,7 +1,7 @@
 /** The store's entries in the status and the metrics of a node. */
 
 import type { Node } from '../../node/node.ts'
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import { gauge } from '../../node/status/metrics.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { machineMembersOf } from '../state-machine/in-node.ts'

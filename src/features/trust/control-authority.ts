@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { certificateGroup } from '../../distributed/serving/label-options.ts'
 import type { ControlContext } from '../../node/control/context.ts'
-import type { RouteHandler } from '../../node/control/control-plugin.ts'
+import type { RouteHandler } from '../../node/control/control-hooks.ts'
 import { nodeName } from '../../node/services/options.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { authorityOf } from './in-node.ts'

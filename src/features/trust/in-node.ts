@@ -7,7 +7,7 @@ import type {
 import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
 import { readKeyWord } from '../../distributed/trust/signatures/key-word.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'

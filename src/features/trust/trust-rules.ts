@@ -2,7 +2,7 @@
 
 import { configured, declaredServices } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import type { ProductConfig, ProductServices } from '../shared/product-types.ts'
 import type { TrustConfig } from './options.ts'

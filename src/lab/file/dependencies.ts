@@ -1,7 +1,7 @@
 /** In which order nodes start and end. */
 
 import type { Features } from '../../node/features.ts'
-import { labHooks } from '../plugin.ts'
+import { labHooks } from '../lab-feature.ts'
 import type { LabNode } from '../topology/topology.ts'
 
 /** @returns the names along a cycle, the first again at the end; null if there is no cycle */
@@ -43,8 +43,8 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 export const LAST_TURN = 2
 
 export const endingTurn = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.min(LAST_TURN, ...labHooks(features).map(plugin => plugin.endingTurn?.(node, features) ?? LAST_TURN))
+  Math.min(LAST_TURN, ...labHooks(features).map(feature => feature.endingTurn?.(node, features) ?? LAST_TURN))
 
 /** Further time between SIGTERM and SIGKILL for a node, in ms. */
 export const graceMsOf = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.max(0, ...labHooks(features).map(plugin => plugin.graceMs?.(node) ?? 0))
+  Math.max(0, ...labHooks(features).map(feature => feature.graceMs?.(node) ?? 0))

@@ -8,7 +8,7 @@ import { declaredServices } from '../../node/config/services.ts'
 import { type ConfigFile, NO_FILE } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
-import { labHooks } from '../plugin.ts'
+import { labHooks } from '../lab-feature.ts'
 import type { Complaint } from '../topology/complaints.ts'
 import { HOST_REPLACED } from '../topology/ignored.ts'
 import type { LabInput } from '../topology/schema.ts'
@@ -91,7 +91,7 @@ export function ignoredSettings(
     ...loneLinkValues(written),
     ...loneShareModules(input, topology),
     ...idleKeys(features, written, mode, onMachines),
-    ...labHooks(features).flatMap(plugin => plugin.ignoredInLab?.(written, mode) ?? []),
+    ...labHooks(features).flatMap(feature => feature.ignoredInLab?.(written, mode) ?? []),
     ...namedOnce(mode === 'sim' ? realTimeServices(features, input) : []).map(asWritten),
   ]
   const inPlay = [

@@ -1,17 +1,17 @@
 /**
  * Where each key of a lab file has an effect. Elsewhere the lab does not run, unless its file
  * has `expect: [ignored]`. A test fails for a key of the schema that is missing here.
- * Plug-ins declare where their own keys act.
+ * Features declare where their own keys act.
  */
 
 import type { Features } from '../../node/features.ts'
-import type { LabNodeKeys } from '../plugin.ts'
+import type { LabNodeKeys } from '../lab-feature.ts'
 import type { Complaint, LabKeyPath } from '../topology/complaints.ts'
 import { LINK_KEYS } from '../topology/link-keys.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, NodeKind } from '../topology/topology.ts'
+import { declaredNodeKeys } from './feature-settings.ts'
 import { linkDrivers } from './link-autopush.ts'
-import { declaredNodeKeys } from './plugin-settings.ts'
 
 interface KeyUse {
   readonly mode: LabMode

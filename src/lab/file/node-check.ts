@@ -11,9 +11,9 @@ import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import type { Complaint } from '../topology/complaints.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import { mayDeferWires } from './deferring.ts'
+import { forTrial, isLabWide } from './feature-settings.ts'
 import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
 import { namespaceConfigOf, unlinkedConfigOf } from './namespace-wiring.ts'
-import { forTrial, isLabWide } from './plugin-settings.ts'
 import { plainRoutesMax } from './routes/wire-routes.ts'
 
 /** Maps the node file keys that come from a lab file to their names in the lab file. */
@@ -55,7 +55,7 @@ export function checkNodes(features: Features, topology: Topology): Complaint[] 
   })
 }
 
-/** Yields the configuration of each stack, without what plug-ins add only when the lab comes up. */
+/** Yields the configuration of each stack, without what features add only when the lab comes up. */
 export function* trialConfigs(features: Features, topology: Topology): Generator<NodeConfig> {
   const wires = topology.mode === 'netns' ? null : wiresOf(topology)
   for (const node of topology.nodes.filter(({ kind }) => kind !== 'linux' || wires !== null)) {

@@ -3,10 +3,10 @@
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import type { Features } from '../../node/features.ts'
 import { seedOf } from '../../stack/base/prng.ts'
-import type { NodeKeys } from '../plugin.ts'
+import type { NodeKeys } from '../lab-feature.ts'
 import { type LabNode, type Topology, TUNNEL_LINK } from '../topology/topology.ts'
 import { labPrefixes } from './callers.ts'
-import { pluginKeysOf } from './plugin-settings.ts'
+import { featureKeysOf } from './feature-settings.ts'
 import { tcpKeyOf } from './tcp-limits.ts'
 
 /** A node's seed, which is distinct per node and stable across runs. */
@@ -21,13 +21,13 @@ export interface NodeSockets {
   readonly ipc: string
 }
 
-/** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of plug-ins. */
+/** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of features. */
 export function inheritedConfig(features: Features, topology: Topology, node: LabNode): NodeKeys {
   const { autopush, dns, filter } = node
   const tcp = tcpKeyOf(topology, node)
-  const ofPlugins = pluginKeysOf(features, node)
+  const ofFeatures = featureKeysOf(features, node)
   return {
-    ...ofPlugins,
+    ...ofFeatures,
     from: labPrefixes(topology),
     ...(filter === undefined ? {} : { filter }),
     ...(tcp === undefined ? {} : { tcp }),

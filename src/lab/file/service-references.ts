@@ -10,7 +10,7 @@ import { cidrAddress } from '../topology/addressing.ts'
 import type { Complain, LabKeyPath } from '../topology/complaints.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import type { CopyInput } from './copies.ts'
-import { placePlugins } from './plugin-settings.ts'
+import { placeFeatures } from './feature-settings.ts'
 
 type Services = LabNode['services']
 type Replace<Result = string> = (text: string, path: LabKeyPath) => Result
@@ -75,7 +75,7 @@ export function serviceFiles(features: Features, node: LabNode): string[] {
 }
 
 /**
- * Returns the lab's nodes with node names replaced by addresses, the fields of plug-ins, and paths made absolute,
+ * Returns the lab's nodes with node names replaced by addresses, the fields of features, and paths made absolute,
  * since node files are written to another folder than the lab file.
  */
 export function placeServices(
@@ -115,5 +115,5 @@ export function placeServices(
       )
     return node
   })
-  return placePlugins(placed, { features, input, mode, directory: base, complain, addressOf, folderOf })
+  return placeFeatures(placed, { features, input, mode, directory: base, complain, addressOf, folderOf })
 }

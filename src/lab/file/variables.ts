@@ -10,7 +10,7 @@ import type { YamlFault } from '../../node/config/yaml-syntax.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { labSchema } from './plugin-settings.ts'
+import { labSchema } from './feature-settings.ts'
 
 export type Variables = Readonly<Record<string, string>>
 

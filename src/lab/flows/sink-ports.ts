@@ -2,7 +2,7 @@
 
 import type { Features } from '../../node/features.ts'
 import { IPERF_PORT } from '../../node/services/iperf/declaration.ts'
-import { labCertifier } from '../plugin.ts'
+import { labCertifier } from '../lab-feature.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 import type { WorkloadPlan } from './plan.ts'
 

@@ -28,10 +28,10 @@ import { readEvent } from '../file/events/events.ts'
 import type { Partition } from '../file/events/partition.ts'
 import { endingEvents, plainEvents } from '../file/events/plain-events.ts'
 import { chosenConnections, type NodeTraffic, readTraffic, trafficOfEvent } from '../file/events/traffic.ts'
+import { supervisorOf } from '../file/feature-settings.ts'
 import { hostsOf } from '../file/hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from '../file/inproc-wiring.ts'
-import { supervisorOf } from '../file/plugin-settings.ts'
-import { type InprocCertifier, type LifeListener, labCertifier, labHooks } from '../plugin.ts'
+import { type InprocCertifier, type LifeListener, labCertifier, labHooks } from '../lab-feature.ts'
 import { HOST_REPLACED, refuseIgnored } from '../topology/ignored.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
@@ -214,8 +214,8 @@ export class InprocLab {
       folder: (name: string) => this.folderFor(name, sockets?.control),
     }
     Object.assign(file, this.certifier?.keysOf(node, home))
-    for (const plugin of labHooks(this.features))
-      Object.assign(file, plugin.inHome?.(file, home), plugin.supervision?.keysOf(node, home))
+    for (const feature of labHooks(this.features))
+      Object.assign(file, feature.inHome?.(file, home), feature.supervision?.keysOf(node, home))
     const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })

@@ -2,7 +2,7 @@
 
 import { ControlClient } from '../../node/control/client.ts'
 import type { Features } from '../../node/features.ts'
-import { labHooks } from '../plugin.ts'
+import { labHooks } from '../lab-feature.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import type { LabNode } from '../topology/topology.ts'
 
@@ -17,7 +17,7 @@ export async function untilServing(
 ): Promise<void> {
   const asked = nodes.flatMap(node => {
     const control = new ControlClient(directory.socket(node.name), ANSWER_MS)
-    return labHooks(features).map(plugin => plugin.untilServing?.(node, control))
+    return labHooks(features).map(feature => feature.untilServing?.(node, control))
   })
   await Promise.allSettled(asked)
 }

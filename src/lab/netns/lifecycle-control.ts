@@ -1,6 +1,6 @@
 /** Ends, pauses and resumes one node: by signals in a process of its own, and by orders in a shared one. */
 import { RESUME_SIGNAL } from '../../stack/machine/host.ts'
-import { pluginKeysOf, supervisorOf } from '../file/plugin-settings.ts'
+import { featureKeysOf, supervisorOf } from '../file/feature-settings.ts'
 import type { ProcessRecord, SharedIncarnationRecord } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import {
@@ -42,7 +42,7 @@ export function lifecycleControl(lab: RunningLab, node: string): NodeLifeControl
 /** False for a node that an interrupted change has dropped from the topology. */
 const isSupervised = ({ features, topology }: RunningLab, node: string): boolean =>
   topology.nodes.some(
-    one => one.name === node && supervisorOf(features, pluginKeysOf(features, one)) !== undefined,
+    one => one.name === node && supervisorOf(features, featureKeysOf(features, one)) !== undefined,
   )
 
 function resumeProcess(record: ProcessRecord): void {

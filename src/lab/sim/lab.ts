@@ -25,10 +25,10 @@ import type { LiveLab } from '../inproc/lab-port.ts'
 import { LabWatch } from '../inproc/lab-watch.ts'
 import type { InprocPlace } from '../inproc/node-place.ts'
 import type { WireStatus } from '../inproc/wire-faults.ts'
+import { type InprocCertifier, labHooks } from '../lab-feature.ts'
 import { FlowNames } from '../player/flow-names.ts'
 import { type Player, timed } from '../player/player.ts'
 import type { StoredFiles } from '../player/stage.ts'
-import { type InprocCertifier, labHooks } from '../plugin.ts'
 import { refuseIgnored } from '../topology/ignored.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 import { reserveArenas } from './arenas.ts'
@@ -95,7 +95,7 @@ export const notSimulated = (features: Features): string[] =>
 
 /**
  * Runs a lab from start to end.
- * @typeParam Own - the fields that a plug-in's player adds to the report
+ * @typeParam Own - the fields that a feature's player adds to the report
  * @throws StackError if a node cannot be started, or the run fails its verdict; Error if memory was leaked
  */
 export async function simulateLab<Own = unknown>(
@@ -130,7 +130,7 @@ function simulated(features: Features, node: LabNode): LabNode {
   return { ...node, ipc: false, services: Object.assign({}, ...everywhere, services) }
 }
 
-/** Creates a world that prints the events of nodes' logs that the plug-ins name. */
+/** Creates a world that prints the events of nodes' logs that the features name. */
 function loggingWorld(features: Features, seed: number, report: (text: string) => void): World {
   const printed = labHooks(features).flatMap(({ simLog = [] }) => simLog)
   const world: World = new World(features, {
@@ -203,7 +203,7 @@ export class Simulation implements LiveLab, WholeStage {
     options: SimulatedLabContext,
   ): Promise<Simulation> {
     refuseIgnored(topology, topology.events !== undefined && !options.isHeld)
-    const brought = await Promise.all(labHooks(features).map(plugin => plugin.players?.() ?? []))
+    const brought = await Promise.all(labHooks(features).map(feature => feature.players?.() ?? []))
     const simulation = new Simulation(features, topology, options, [LabFlows, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
     await simulation.startNodes(options)

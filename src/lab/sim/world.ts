@@ -19,11 +19,11 @@ import { letRequestsPass } from '../../stack/machine/host.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
+import { supervisorOf } from '../file/feature-settings.ts'
 import { LARGE_SEGMENT_WIRE } from '../file/inproc-wiring.ts'
-import { supervisorOf } from '../file/plugin-settings.ts'
 import { LabWires } from '../inproc/in-flight.ts'
 import { LabVerdicts } from '../inproc/lab-verdicts.ts'
-import type { LifeListener, LoadSupervisor, Supervisor } from '../plugin.ts'
+import type { LifeListener, LoadSupervisor, Supervisor } from '../lab-feature.ts'
 import { keepArena, takeArena } from './arenas.ts'
 import { START_WALL_MS, VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
@@ -119,7 +119,7 @@ export class World<Made extends Node = Node> {
 
   /**
    * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node
-   * ends, and packets sent to an unattached end are lost. A plug-in may give a node a supervisor, which restarts it:
+   * ends, and packets sent to an unattached end are lost. A feature may give a node a supervisor, which restarts it:
    * {@link node} returns its current life.
    * @param onLife - called for each life of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running

@@ -496,7 +496,7 @@ const linksAndEvents = {
 type OutputOf<Entries extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<Entries, undefined>>
 
 export interface NodeInput extends OutputOf<typeof nodeEntries> {}
-/** A checked lab file. A plug-in extends it with its own keys. @typeParam OnNodes - its keys on nodes */
+/** A checked lab file. A feature extends it with its own keys. @typeParam OnNodes - its keys on nodes */
 export interface LabInput<OnNodes = unknown> extends OutputOf<typeof labEntries & typeof linksAndEvents> {
   readonly nodes: Readonly<Record<string, (NodeInput & OnNodes) | null>>
   readonly defaults?:
@@ -509,7 +509,7 @@ export interface LabInput<OnNodes = unknown> extends OutputOf<typeof labEntries 
 
 /** Makes the schema of a lab file with further keys, at its top level and on its nodes. */
 type InputOf<Entries extends v.ObjectEntries> = v.InferInput<v.StrictObjectSchema<Entries, undefined>>
-/** The keys that plug-ins add. Their values are checked when the lab is read. */
+/** The keys that features add. Their values are checked when the lab is read. */
 type AddedKeys<Keys extends PropertyKey> = { [Key in Keys]?: unknown }
 
 type WrittenNode = InputOf<typeof nodeEntries> &

@@ -1,4 +1,4 @@
-/** The source of users' code, if it is not Node's own `import`. A node with `modules.trusted` gets all of it from a plug-in. */
+/** The source of users' code, if it is not Node's own `import`. A node with `modules.trusted` gets all of it from a feature. */
 
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
@@ -54,7 +54,7 @@ export interface CodeVerifier {
 }
 
 export interface SigningHooks {
-  /** Only one plug-in may have it. */
+  /** Only one feature may have it. */
   readonly verifier?: CodeVerifier
 }
 
@@ -64,7 +64,7 @@ export const codeVerifier = (features: Features): CodeVerifier | undefined =>
 export const CANNOT_VERIFY =
   'this build of Putnext cannot verify signatures, so it runs no node with modules.trusted'
 
-/** @throws StackError `ERR_NOT_SUPPORTED` if no plug-in verifies signatures: code must then not run unsigned */
+/** @throws StackError `ERR_NOT_SUPPORTED` if no feature verifies signatures: code must then not run unsigned */
 export function signatures(features: Features): CodeVerifier {
   const found = codeVerifier(features)
   if (found === undefined) throw new StackError('ERR_NOT_SUPPORTED', CANNOT_VERIFY)

@@ -61,7 +61,7 @@ export function contradictions(features: Features, config: NodeConfig): Contradi
   checkNetwork(config, reportError)
   checkProcessors(features, config, reportError)
   checkReplaced(config, reportError)
-  for (const plugin of hooksOf<ConfigHooks>(features)) plugin.check?.(config, reportError, features)
+  for (const feature of hooksOf<ConfigHooks>(features)) feature.check?.(config, reportError, features)
   if (config.signing !== undefined && codeVerifier(features) === undefined)
     reportError(['modules', 'trusted'], CANNOT_VERIFY)
   return found.concat(

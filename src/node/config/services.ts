@@ -13,7 +13,7 @@ import { metrics } from '../services/metrics/declaration.ts'
 import { own } from '../services/own/declaration.ts'
 import { chargen, discard, echo } from '../services/small/declaration.ts'
 
-/** Services that start before those of the plug-ins. */
+/** Services that start before those of the features. */
 const FIRST = { echo, discard, chargen, files, iperf }
 /** Services that start after them, so that a user's code finds all others running. */
 const LAST = { metrics, own, app }
@@ -23,8 +23,7 @@ export type ServiceName = string
 
 /** All declared services. They start in this order, and end in the reverse. */
 export const declaredServices = perFeatures(features => {
-  const plugins = hooksOf<DeclarationHooks>(features)
-  const all = [FIRST, ...plugins.map(({ services = {} }) => services), LAST]
+  const all = [FIRST, ...hooksOf<DeclarationHooks>(features).map(({ services = {} }) => services), LAST]
   return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })
 

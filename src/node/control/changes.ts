@@ -25,7 +25,7 @@ import {
   plumbingRequest,
 } from '../plumbing/requests.ts'
 import type { ControlContext } from './context.ts'
-import type { ControlHooks, RouteHandler } from './control-plugin.ts'
+import type { ControlHooks, RouteHandler } from './control-hooks.ts'
 import { changePlumbing, impairLink } from './plumbing.ts'
 import {
   type ConfigRequest,
@@ -103,7 +103,7 @@ async function postReset({ node, body }: ControlContext): Promise<unknown> {
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   const { path } = await node.openPrograms((body as ProgramsRequest).path)
   const several = node.processors && { processors: node.processors.count }
-  const facts = hooksOf<ControlHooks>(node.features).map(plugin => plugin.programFacts?.(node.config))
+  const facts = hooksOf<ControlHooks>(node.features).map(feature => feature.programFacts?.(node.config))
   return Object.assign({ path, ...several }, ...facts)
 }
 

@@ -21,7 +21,7 @@ import { Captures } from '../plumbing/captures.ts'
 import { UPGRADES } from './changes.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './connections.ts'
 import type { ControlGate } from './context.ts'
-import type { ControlHooks, ControlRoute } from './control-plugin.ts'
+import type { ControlHooks, ControlRoute } from './control-hooks.ts'
 import { controlRoutes } from './routes.ts'
 
 /** Maximum request body in bytes. Fits a 1 MiB store value and its key as base64. */
@@ -189,7 +189,7 @@ export class ControlPort {
     }
   }
 
-  /** Runs a request that may change something, unless a plug-in refuses it. */
+  /** Runs a request that may change something, unless a feature refuses it. */
   private change(request: IncomingMessage, body: string, run: () => unknown): unknown {
     return hooksOf<ControlHooks>(this.node.features).reduceRight<() => unknown>(
       (inner, { aroundChange }) =>

@@ -1,4 +1,4 @@
-/** The request and the replies of the control port's route `/farm`, which the plug-in `balancer` serves. */
+/** The request and the replies of the control port's route `/farm`, which the feature `balancer` serves. */
 
 /** `http` and `rpc` are balanced per request, the others per connection. */
 export type BalancedProtocol = 'tcp' | 'udp' | 'http' | 'rpc'

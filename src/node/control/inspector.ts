@@ -9,7 +9,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { distFile } from '../../stack/host/package-path.ts'
 import { inspectorBar } from '../../stack/host/process/inspector-bar.ts'
 import type { ControlContext } from './context.ts'
-import type { RouteHandler } from './control-plugin.ts'
+import type { RouteHandler } from './control-hooks.ts'
 import { INSPECTOR_THREAD } from './inspector-lines.ts'
 
 const inspectorRequest = v.strictObject({ path: v.pipe(v.string(), v.startsWith('/')) })

@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { routeSchema } from '../config/schema.ts'
 import { compareStackRoutes, replaceRoutes, restoreRoutes } from '../links/route-changes.ts'
-import type { RouteHandler } from './control-plugin.ts'
+import type { RouteHandler } from './control-hooks.ts'
 
 const request = v.variant('op', [
   v.strictObject({ op: v.picklist(['add', 'remove']), route: routeSchema }),

@@ -11,7 +11,7 @@ import { METRICS_CONTENT_TYPE } from '../services/metrics/declaration.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { POSTS, type PostedPath } from './changes.ts'
 import type { ControlContext } from './context.ts'
-import type { ControlHooks, ControlRoute } from './control-plugin.ts'
+import type { ControlHooks, ControlRoute } from './control-hooks.ts'
 
 const posted = (path: PostedPath, summary: string): ControlRoute => ({
   method: 'POST',

@@ -1,4 +1,4 @@
-/** The request and the replies of the control port's route `/rpc`, which the plug-in `rpc` serves. */
+/** The request and the replies of the control port's route `/rpc`, which the feature `rpc` serves. */
 
 /** Remote calls that a node makes one after the other. */
 export interface RpcOptions {

@@ -14,8 +14,8 @@ export interface ModuleHooks {
 }
 
 export function registerBuiltinModules(features: Features, registry: Registry): void {
-  const ofPlugins = hooksOf<ModuleHooks>(features).flatMap(plugin => plugin.builtinModules ?? [])
-  for (const info of [captureModule, impairModule, nullModule, ...ofPlugins]) registry.register(info)
+  const ofFeatures = hooksOf<ModuleHooks>(features).flatMap(feature => feature.builtinModules ?? [])
+  for (const info of [captureModule, impairModule, nullModule, ...ofFeatures]) registry.register(info)
 }
 
 /** Modules that are loaded at their first use. A user's module of the same name comes first. */

@@ -5,19 +5,19 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { CANNOT_VERIFY } from '../base/code-source.ts'
-import { nodeHooks } from '../plugin.ts'
+import { nodeHooks } from '../node-feature.ts'
 import { checkModules } from './check-modules.ts'
 
-describe('a build without a plug-in that verifies signatures', () => {
+describe('a build without a feature that verifies signatures', () => {
   const trusted = [`RW${'A'.repeat(54)}`]
 
   beforeEach(() => {
-    const plugin = nodeHooks(FEATURES).find(({ verifier }) => verifier !== undefined) ?? {
+    const feature = nodeHooks(FEATURES).find(({ verifier }) => verifier !== undefined) ?? {
       verifier: undefined,
     }
-    const { verifier } = plugin
-    Object.assign(plugin, { verifier: undefined })
-    onTestFinished(() => void Object.assign(plugin, { verifier }))
+    const { verifier } = feature
+    Object.assign(feature, { verifier: undefined })
+    onTestFinished(() => void Object.assign(feature, { verifier }))
   })
 
   it('refuses a file with modules.trusted', () => {

@@ -38,7 +38,7 @@ export async function checkNodeFiles(
   )
   const [unknown] = await checkCongestion(features, config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
-  const warnings = hooksOf<DryRunHooks>(features).flatMap(plugin => plugin.warnings?.(config) ?? [])
+  const warnings = hooksOf<DryRunHooks>(features).flatMap(feature => feature.warnings?.(config) ?? [])
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('../links/wireguard-link.ts')

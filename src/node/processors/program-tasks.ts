@@ -57,12 +57,12 @@ export function servePrograms(node: ProgramNode): void {
   const processors = node.processors!
   services.keys = []
   processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
-  const plugins = hooksOf<ProcessorHooks>(node.features)
-  for (const plugin of plugins) plugin.joinProcessor?.(node)
+  const hooks = hooksOf<ProcessorHooks>(node.features)
+  for (const feature of hooks) feature.joinProcessor?.(node)
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
   processors.handle(RUN_SERVICES, async ({ keys, config }) => {
     node.config = config
-    for (const plugin of plugins) if (plugin.followCredentials) await plugin.followCredentials(node)
+    for (const feature of hooks) if (feature.followCredentials) await feature.followCredentials(node)
     services.keys = keys
     await services.change()
     return healthOf(node)

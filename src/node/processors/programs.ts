@@ -59,7 +59,7 @@ class OtherServices implements ServiceSpread {
     signal?.throwIfAborted()
     const { processors } = this
     const { config } = this.node
-    for (const plugin of hooksOf<ProcessorHooks>(this.node.features)) plugin.shareCredentials?.(this.node)
+    for (const feature of hooksOf<ProcessorHooks>(this.node.features)) feature.shareCredentials?.(this.node)
     const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
     const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
       const index = i + 1

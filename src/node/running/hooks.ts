@@ -1,4 +1,4 @@
-/** The hooks of plug-ins around a node's services, and the members of a node that both need. */
+/** The hooks of features around a node's services, and the members of a node that both need. */
 
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
@@ -31,7 +31,7 @@ export interface RunningHooks {
   aroundServices?(node: ServicesHost): ServiceHooks
 }
 
-/** The hooks of one plug-in around the services of one processor. */
+/** The hooks of one feature around the services of one processor. */
 export interface ServiceHooks {
   /** Runs before the services start, and before each change of them. Virtual time does not notice an import in `load`. */
   prepare?(services: ServicesConfig, load: <Code>(load: () => Promise<Code>) => Promise<Code>): HookWork

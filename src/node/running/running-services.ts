@@ -88,7 +88,7 @@ export class RunningServices {
     this.node = node
     this.machine = machine
     this.startsLate = startsLate
-    this.hooks = hooksOf<RunningHooks>(node.features).flatMap(plugin => plugin.aroundServices?.(node) ?? [])
+    this.hooks = hooksOf<RunningHooks>(node.features).flatMap(feature => feature.aroundServices?.(node) ?? [])
   }
 
   /**
@@ -118,7 +118,7 @@ export class RunningServices {
     for (const service of this.lastFirst()) if (!keys.includes(keyOf(service))) await this.stopOne(service)
   }
 
-  /** Lets the plug-ins prepare for these services. */
+  /** Lets the features prepare for these services. */
   async prepare(services = this.node.config.services): Promise<void> {
     for (const hooks of this.hooks) {
       const work = hooks.prepare?.(services, async load => {

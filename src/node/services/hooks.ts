@@ -1,4 +1,4 @@
-/** The hooks with which a plug-in declares its services, and the side effects of its options. */
+/** The hooks with which a feature declares its services, and the side effects of its options. */
 
 import type { Features } from '../features.ts'
 import { hooksOf } from '../features.ts'
@@ -39,4 +39,4 @@ export interface OptionEffects {
 }
 
 export const isProtected = (features: Features, config: NodeOutline): boolean =>
-  hooksOf<DeclarationHooks>(features).some(plugin => plugin.protects?.(config))
+  hooksOf<DeclarationHooks>(features).some(feature => feature.protects?.(config))

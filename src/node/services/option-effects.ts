@@ -45,8 +45,8 @@ const CORE_EFFECTS: OptionEffects = {
 
 const effectTable = perFeatures(features => {
   const table: Record<string, TreePath[]> = {}
-  const ofPlugins = hooksOf<DeclarationHooks>(features).map(plugin => plugin.effects ?? {})
-  for (const effects of [CORE_EFFECTS, ...ofPlugins])
+  const ofFeatures = hooksOf<DeclarationHooks>(features).map(feature => feature.effects ?? {})
+  for (const effects of [CORE_EFFECTS, ...ofFeatures])
     for (const [effect, keys] of Object.entries<readonly string[]>({ ...effects }))
       table[effect] = [...(table[effect] ?? []), ...keys.map(key => key.split('.'))]
   return table

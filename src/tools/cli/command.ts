@@ -123,7 +123,7 @@ export interface CommandSpec {
   readonly runsProgram?: true | ((args: Arguments) => boolean)
   /** Only other commands use it: it is not in help, completion or the manual. */
   readonly isInternal?: boolean
-  /** For the command of a plug-in: the name of the command before which it is listed. By default it is the last. */
+  /** For the command of a feature: the name of the command before which it is listed. By default it is the last. */
   readonly before?: string
   readonly load: () => Promise<CommandRun>
 }

@@ -1,4 +1,4 @@
-/** The core's commands, and the table that joins them with those of the plug-ins. It imports no command's code. */
+/** The core's commands, and the table that joins them with those of the features. It imports no command's code. */
 
 import type { Features } from '../../node/features.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
@@ -12,11 +12,11 @@ import { FILTER_COMMANDS } from './filter/filter-commands.ts'
 import { LAB_COMMANDS } from './lab/lab-commands.ts'
 import { MODULE_COMMANDS } from './module/module-commands.ts'
 import { NODE_COMMANDS } from './node/node-commands.ts'
-import { toolHooks } from './plugin.ts'
 import type { CliProgram } from './program.ts'
 import { ROUTE_COMMAND } from './route/route-commands.ts'
 import { RUN_COMMANDS } from './run/run-commands.ts'
 import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
+import { toolHooks } from './tool-hooks.ts'
 import { allTopics } from './topics.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { VIEW_COMMANDS } from './view/view-commands.ts'
@@ -86,11 +86,11 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
   complete,
 ]
 
-/** Loads the commands of all plug-ins too. */
+/** Loads the commands of all features too. */
 export async function wholeProgram(features: Features): Promise<Required<CliProgram>> {
   const all = [...CORE_COMMANDS]
-  for (const plugin of toolHooks(features))
-    for (const command of (await plugin.commands?.()) ?? []) {
+  for (const feature of toolHooks(features))
+    for (const command of (await feature.commands?.()) ?? []) {
       const at = all.findIndex(({ name }) => name === command.before)
       all.splice(at < 0 ? all.length : at, 0, command)
     }

@@ -2,8 +2,8 @@
 import type { CommandSpec } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { NODE_RUN_COMMAND } from './node/node-run-command.ts'
-import { toolHooks } from './plugin.ts'
 import type { CliProgram } from './program.ts'
+import { toolHooks } from './tool-hooks.ts'
 import { CORE_TOPICS } from './topics.ts'
 
 /** Those that start most often come first. */

@@ -2,7 +2,7 @@
 
 import type { Features } from '../../node/features.ts'
 import type { CommandSpec, Topic } from './command.ts'
-import { toolHooks } from './plugin.ts'
+import { toolHooks } from './tool-hooks.ts'
 
 /** In the order of the help. Features add their words to these topics, or bring their own. */
 export const CORE_TOPICS: readonly Topic[] = [

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path'
 import * as v from 'valibot'
-import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabHooks } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { ProductConfig, ProductLabNode } from '../../shared/product-types.ts'
 import { type AuditConfig, auditSchema } from '../options.ts'

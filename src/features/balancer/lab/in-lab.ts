@@ -1,6 +1,6 @@
 /** The addresses of a lab's farms. */
 
-import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabHooks } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { LabNode, Topology } from '../../../lab/topology/topology.ts'
 import { splitHostPort } from '../../../stack/base/address/hosts.ts'

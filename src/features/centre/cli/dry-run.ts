@@ -1,6 +1,6 @@
 /** The checks of a managed node in `--dry-run`. */
 
-import type { DryRun } from '../../../tools/cli/plugin.ts'
+import type { DryRun } from '../../../tools/cli/tool-hooks.ts'
 import type { ProductConfig } from '../../shared/product-types.ts'
 import { openImages } from '../managed/keeper.ts'
 import { packagesIn } from '../service/config/node-file.ts'

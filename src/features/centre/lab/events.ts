@@ -1,6 +1,6 @@
 /** The lab event of an operator's change at a centre. */
 
-import type { LabActions } from '../../../lab/plugin.ts'
+import type { LabActions } from '../../../lab/lab-feature.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 
 export const CENTRE_EVENTS: LabActions<PartActions['centre']> = {

@@ -3,7 +3,7 @@
  * An endless loop in it stops the whole lab. In a `World`, `kill` and `losePower` end the keeper too, but `crash` does
  * not.
  */
-import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/plugin.ts'
+import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/lab-feature.ts'
 import type { CloseReport } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import type { ProductNode } from '../../shared/product-types.ts'

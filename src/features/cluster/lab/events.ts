@@ -1,6 +1,6 @@
 /** Lab events: programs that share work in a cluster. */
 
-import type { LabActions } from '../../../lab/plugin.ts'
+import type { LabActions } from '../../../lab/lab-feature.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 
 export const CLUSTER_EVENTS: LabActions<PartActions['cluster']> = {

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { clusterName, STORES_MAX } from '../../../distributed/serving/cluster-options.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
-import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabHooks } from '../../../lab/lab-feature.ts'
 import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import { declaredServices } from '../../../node/config/services.ts'

@@ -1,7 +1,7 @@
 /** The key `power` of a lab's nodes. Commands read it from the lab's record, which outlasts the nodes. */
 
 import { resolve } from 'node:path'
-import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabHooks } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { ProductConfigInput } from '../../shared/product-types.ts'
 import { powerSchema } from '../service/power/options.ts'

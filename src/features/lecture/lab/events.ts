@@ -1,6 +1,6 @@
 /** Lab events: elections, and the stories that simulated labs can play. */
 
-import type { LabActions } from '../../../lab/plugin.ts'
+import type { LabActions } from '../../../lab/lab-feature.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 
 /** The fallacies of distributed computing that the lab event `believe` can play, each with the roles of its nodes. */

@@ -1,7 +1,7 @@
 /** Lab events: calls to the rpcbind of a node. */
 
+import type { LabActions } from '../../../lab/lab-feature.ts'
 import { checkTimeout } from '../../../lab/player/requests.ts'
-import type { LabActions } from '../../../lab/plugin.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 import { parseAddress } from '../../../stack/base/address/address.ts'
 

@@ -1,6 +1,6 @@
 /** The key `transport` of lab files. */
 
-import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
+import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabModule } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'

@@ -1,6 +1,6 @@
 /** Finds the state machines that `putnext module check` tests. A file without any loads no more than this. */
 import { isStateMachine, type StateMachine } from '../../../distributed/state-machine/definition.ts'
-import type { SeededCheck } from '../../../tools/cli/plugin.ts'
+import type { SeededCheck } from '../../../tools/cli/tool-hooks.ts'
 
 const has = ({ commands, queries }: StateMachine, name: string): boolean =>
   Object.hasOwn({ ...commands, ...queries }, name)

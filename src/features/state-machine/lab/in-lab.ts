@@ -2,7 +2,7 @@
 
 import { isAbsolute, resolve } from 'node:path'
 import * as v from 'valibot'
-import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
+import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
 import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'

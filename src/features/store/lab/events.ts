@@ -1,6 +1,6 @@
 /** Lab events: programs that use stores, and damage to a store's log. */
 
-import type { LabActions } from '../../../lab/plugin.ts'
+import type { LabActions } from '../../../lab/lab-feature.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts'
 

@@ -18,8 +18,8 @@ import {
   makeRoot,
 } from '../../../distributed/trust/certificates/issue.ts'
 import { isCertifiable } from '../../../distributed/trust/certificates/names.ts'
-import { announcedAddresses } from '../../../lab/file/plugin-settings.ts'
-import type { CertifierFiles } from '../../../lab/plugin.ts'
+import { announcedAddresses } from '../../../lab/file/feature-settings.ts'
+import type { CertifierFiles } from '../../../lab/lab-feature.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { linksOf } from '../../../lab/topology/topology.ts'

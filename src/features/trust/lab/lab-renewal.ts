@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { NodeKeys } from '../../../lab/plugin.ts'
+import type { NodeKeys } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { Complain } from '../../../lab/topology/complaints.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'

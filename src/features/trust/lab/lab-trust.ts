@@ -1,7 +1,7 @@
 /** The key `trust` of lab files. It loads no certificate code: see `lab-authority.ts`. */
 
 import * as v from 'valibot'
-import type { LabReading } from '../../../lab/plugin.ts'
+import type { LabReading } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import type { Features } from '../../../node/features.ts'

@@ -1,13 +1,13 @@
 /**
- * The actions of lab events and their syntax. A plug-in declares its own in `events`. Those below are played by
+ * The actions of lab events and their syntax. A feature declares its own in `events`. Those below are played by
  * `InprocLab.play`, or by the simulation if they need virtual time.
  */
 
 import type { Features } from '../../../node/features.ts'
 import { perFeatures } from '../../../node/features.ts'
+import type { ActionRules, LabActions } from '../../lab-feature.ts'
+import { labHooks } from '../../lab-feature.ts'
 import { checkTimeout } from '../../player/requests.ts'
-import type { ActionRules, LabActions } from '../../plugin.ts'
-import { labHooks } from '../../plugin.ts'
 import type { LabAction, PartActions } from '../../topology/topology.ts'
 import { ANY, checkWorkload, FLOWS_OPTIONS, IPERF_OPTIONS, NAME } from './workload-options.ts'
 import { IPERF_MS } from './workload-plan.ts'
@@ -86,14 +86,14 @@ export const OWN_ACTIONS: LabActions<PartActions['core']> = {
   },
 }
 
-/** All actions, with those of the plug-ins. */
+/** All actions, with those of the features. */
 export const labActions = perFeatures((features): ReadonlyMap<LabAction, ActionRules> => {
   const rows = Object.entries(OWN_ACTIONS)
   for (const { name, events = {} } of labHooks(features)) {
     let at = rows.length
     for (const [action, rules] of Object.entries(events)) {
       if (rows.some(([other]) => other === action))
-        throw new Error(`the plug-in ${name} declares the event ${action}, which exists already`)
+        throw new Error(`the feature ${name} declares the event ${action}, which exists already`)
       at = rows.findIndex(([other]) => other === rules.after) + 1 || at
       rows.splice(at++, 0, [action, rules])
     }

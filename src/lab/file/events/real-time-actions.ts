@@ -25,7 +25,7 @@ export type RealTimeFault = (typeof FAULTS)[number]
 
 export const isMeasurement = (action: LabAction): boolean => ['ping', 'iperf', 'flows'].includes(action)
 
-/** Returns true if a lab in real time accepts the action. The events of plug-ins need the nodes in their own process. */
+/** Returns true if a lab in real time accepts the action. The events of features need the nodes in their own process. */
 export const canApply = (features: Features, action: LabAction, mode: LabMode): boolean =>
   FAULTS.some(fault => fault === action) ||
   action === 'reset' ||

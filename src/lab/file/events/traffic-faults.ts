@@ -5,7 +5,7 @@ import { seedOf } from '../../../stack/base/prng.ts'
 import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
 import { asHostRoute, isCidr } from '../../topology/addressing.ts'
 import { type LabEvent, type LabLink, linksOf, nodeOf, type Topology } from '../../topology/topology.ts'
-import { announcedAddresses } from '../plugin-settings.ts'
+import { announcedAddresses } from '../feature-settings.ts'
 import { keptValues } from './plain-events.ts'
 import {
   addressesOfNode,

@@ -4,8 +4,8 @@ import type { Features } from '../../../node/features.ts'
 import type { Complaint } from '../../topology/complaints.ts'
 import type { LabInput, NodeInput } from '../../topology/schema.ts'
 import type { NodeKind } from '../../topology/topology.ts'
+import { declaredNodeKeys, passedIn } from '../feature-settings.ts'
 import { suitsKind } from '../key-support.ts'
-import { declaredNodeKeys, passedIn } from '../plugin-settings.ts'
 
 type Keys = Readonly<Record<string, unknown>>
 

@@ -19,7 +19,7 @@ import {
 } from '../../topology/topology.ts'
 import { namedByOtherEnd } from '../../topology/tunnel-ends.ts'
 import { readTimeMs } from '../events/events.ts'
-import { announcedAddresses } from '../plugin-settings.ts'
+import { announcedAddresses } from '../feature-settings.ts'
 import { asRouted } from './switched.ts'
 
 const DELAY_MS = 200

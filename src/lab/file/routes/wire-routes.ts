@@ -21,7 +21,7 @@ import {
 } from '../../topology/topology.ts'
 import { nextHops } from '../expand/routes.ts'
 import { asRouted } from '../expand/switched.ts'
-import { announcedAddresses } from '../plugin-settings.ts'
+import { announcedAddresses } from '../feature-settings.ts'
 import { prefixesOf } from './destinations.ts'
 import { type Hop, ShortestPaths } from './paths.ts'
 import { type RouteDestination, RouteTree } from './route-tree.ts'

@@ -15,7 +15,7 @@ export interface MockIssuer {
 }
 
 export interface GatewayHooks {
-  /** Makes the certificate authority for the mocks. Only one plug-in may have it. */
+  /** Makes the certificate authority for the mocks. Only one feature may have it. */
   makeMockIssuer?(): Promise<MockIssuer>
 }
 
@@ -55,10 +55,10 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
   return roots
 }
 
-/** @returns null if no plug-in makes certificates */
+/** @returns null if no feature makes certificates */
 export async function openMockRoot(features: Features): Promise<MockRoot | null> {
   const issuer = await hooksOf<GatewayHooks>(features)
-    .find(plugin => plugin.makeMockIssuer)
+    .find(feature => feature.makeMockIssuer)
     ?.makeMockIssuer?.()
   if (issuer === undefined) return null
   const withOwn = (roots: readonly string[]): string => [...new Set(roots), issuer.certificate].join('\n')

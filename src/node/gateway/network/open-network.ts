@@ -25,7 +25,7 @@ export interface NetworkPlan extends Omit<GuestNodeOptions, 'root' | 'control'> 
   readonly timed?: readonly FaultEvent[] | undefined
 }
 
-/** The caller loads the node's code, since it chooses the plug-ins that a node has. */
+/** The caller loads the node's code, since it chooses the features that a node has. */
 export type LoadNodeCode = () => Promise<NodeCode>
 
 export class OpenNetwork {

@@ -101,9 +101,9 @@ export function builtinModules(features: Features): Registry {
   return registry
 }
 
-/** The module "integrity" comes with a plug-in. @returns the reason if it is not there, or null */
+/** The module "integrity" comes with a feature. @returns the reason if it is not there, or null */
 export function whyNoIntegrity(features: Features): string | null {
-  return builtinModules(features).has(INTEGRITY) ? null : `no plug-in brings the module "${INTEGRITY}"`
+  return builtinModules(features).has(INTEGRITY) ? null : `no feature brings the module "${INTEGRITY}"`
 }
 
 /** Pushes the layer-boundary modules around `link`, and builds a stack on that link. */

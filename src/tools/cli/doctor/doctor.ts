@@ -20,8 +20,8 @@ import { buildHint, loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { toolHooks } from '../plugin.ts'
 import { wrap } from '../text-layout.ts'
+import { toolHooks } from '../tool-hooks.ts'
 import { guestDifferences } from './guest-differences.ts'
 import { type ProbeResult, trialDirectory, tryLab } from './trial-lab.ts'
 
@@ -88,7 +88,7 @@ export const doctor: CommandRun = async invocation => {
     exec: exec.state === 'ok',
   }
   const execDifferences = can.exec ? guestDifferences(privileges) : []
-  const more = await Promise.all(toolHooks(features).flatMap(plugin => plugin.doctor?.(invocation) ?? []))
+  const more = await Promise.all(toolHooks(features).flatMap(feature => feature.doctor?.(invocation) ?? []))
   out.report(Object.assign({ checks, can, execDifferences }, ...more.map(({ fields }) => fields)), () => {
     const width = Math.max(...checks.map(check => labelOf(check).length))
     const lines = checks.flatMap(check => checkLines(check, width, out))
@@ -98,7 +98,7 @@ export const doctor: CommandRun = async invocation => {
       ...lines,
       '',
       wrap(summary(code, can.inproc), out.columns),
-      ...more.flatMap(plugin => plugin.lines),
+      ...more.flatMap(feature => feature.lines),
     ].join('\n')
   })
   return code

@@ -5,6 +5,7 @@ import { equalPathsNote } from '../../../lab/file/routes/equal-paths.ts'
 import { isHealthy } from '../../../lab/inspect/health-problems.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { differenceLines, type LabStatus, labStatus } from '../../../lab/inspect/status.ts'
+import { labHooks } from '../../../lab/lab-feature.ts'
 import { namespacesOf } from '../../../lab/netns/namespaces.ts'
 import {
   isInside,
@@ -18,7 +19,6 @@ import { bringUp } from '../../../lab/netns/up.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import type { PlayedLab, PlayedReports } from '../../../lab/play/play.ts'
 import { playedInProcess } from '../../../lab/play/played-in-process.ts'
-import { labHooks } from '../../../lab/plugin.ts'
 import { tuneForSimulation } from '../../../lab/sim/tune-compiler.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { refuseIgnored } from '../../../lab/topology/ignored.ts'
@@ -137,7 +137,7 @@ const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation):
 /** Prints the warnings that would otherwise be only in the log of a node. */
 async function warnOfTrials(topology: Topology, { host, out }: Invocation): Promise<void> {
   const features = await host.features()
-  const tried = topology.nodes.filter(node => labHooks(features).some(plugin => plugin.needsTrial?.(node)))
+  const tried = topology.nodes.filter(node => labHooks(features).some(feature => feature.needsTrial?.(node)))
   if (tried.length === 0) return
   const { tryStart } = await import('../node/try-start.ts')
   for (const config of trialConfigs(features, topology)) {

@@ -39,7 +39,7 @@ import type { CongestionControl } from '../../../stack/transport/congestion/cont
 import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { type SeededCheck, toolHooks } from '../plugin.ts'
+import { type SeededCheck, toolHooks } from '../tool-hooks.ts'
 import { type CaseResult, keptText, printResults } from './check-report.ts'
 import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
@@ -184,12 +184,12 @@ export function checkExports(
   })
 }
 
-/** The checks of the exports whose kinds belong to plug-ins. */
+/** The checks of the exports whose kinds belong to features. */
 export const seededChecks = async (
   features: Features,
   exported: Readonly<Record<string, unknown>>,
 ): Promise<SeededCheck[]> =>
-  (await Promise.all(toolHooks(features).map(plugin => plugin.moduleChecks?.(exported) ?? []))).flat()
+  (await Promise.all(toolHooks(features).map(feature => feature.moduleChecks?.(exported) ?? []))).flat()
 
 async function checkFile(invocation: Invocation, file: string): Promise<CaseResult[]> {
   const { args } = invocation

@@ -17,7 +17,7 @@ import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/me
 import { configured } from '../../../node/config/services.ts'
 import type { Features } from '../../../node/features.ts'
 import { collectLessOften, tuneCompiler } from '../../../node/loop/tune-v8.ts'
-import { agentOf, nodeHooks } from '../../../node/plugin.ts'
+import { agentOf, nodeHooks } from '../../../node/node-feature.ts'
 import {
   type IncarnationOutcome,
   type IncarnationProcess,

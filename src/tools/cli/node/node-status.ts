@@ -17,8 +17,8 @@ import { verdictAt } from '../../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, UNREAD_PLACE, uniteVerdicts } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
-import { type StatusText, toolHooks } from '../plugin.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import { type StatusText, toolHooks } from '../tool-hooks.ts'
 import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 
 /** Error codes from querying a node that no longer exists. */
@@ -72,15 +72,15 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
   ]
 }
 
-/** The failed modules, and the text of the plug-ins. @param node - its name on the command line */
+/** The failed modules, and the text of the features. @param node - its name on the command line */
 async function notesOn(features: Features, status: NodeStatus, node: string) {
-  const texts = await Promise.all(toolHooks(features).flatMap(plugin => plugin.statusText?.(status) ?? []))
+  const texts = await Promise.all(toolHooks(features).flatMap(feature => feature.statusText?.(status) ?? []))
   const failures = (status.failedModules ?? []).map(one => ({
     message: failureText(one),
     hint: failureHint(one, node),
   }))
   const lines = texts.flatMap(text => text.lines ?? [])
-  // A plug-in may list a problem already.
+  // A feature may list a problem already.
   const unhealthy: NonNullable<StatusText['warnings']> = Object.entries(status.unhealthyServices ?? {})
     .map(([name, problem]) => ({ message: `the service ${name} is unhealthy: ${problem}` }))
     .filter(({ message }) => !lines.some(line => line.includes(message)))

@@ -16,7 +16,7 @@ import { checkNodeFiles } from '../../../node/process/dry-run.ts'
 import { kernelBindingOf } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { makeCaptureModule } from '../../../stack/module/capture/capture.ts'
-import { type DryRun, toolHooks } from '../plugin.ts'
+import { type DryRun, toolHooks } from '../tool-hooks.ts'
 
 /** Packet memory of a node that gets no packets, in bytes. */
 const ARENA_BYTES = 2 * 1024 * 1024
@@ -82,8 +82,8 @@ async function checkApp(
 /** @returns warnings @throws StackError as starting the node would */
 export async function tryStart(features: Features, config: NodeConfig, directory: string): Promise<string[]> {
   const dryRuns: DryRun[] = []
-  for (const plugin of toolHooks(features))
-    if (plugin.dryRun !== undefined) dryRuns.push(await plugin.dryRun(dryRuns.at(-1)?.config ?? config))
+  for (const feature of toolHooks(features))
+    if (feature.dryRun !== undefined) dryRuns.push(await feature.dryRun(dryRuns.at(-1)?.config ?? config))
   const alone = onItsOwn(features, dryRuns.at(-1)?.config ?? config)
   const { name, services, signing } = alone
   const mistakes = [

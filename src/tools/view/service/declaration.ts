@@ -40,7 +40,7 @@ export const view = declareService({
   underTrust: { protocols: ['http/1.1'], rules: { view: [] } },
   dryRun: ({ port, address }, { network }) => address && network.listenStreams({ port, address }),
   check({ address, ticket, plumb }, node, hasTrust) {
-    // The key exists only where its plug-in is given.
+    // The key exists only where its feature is given.
     const hasAudit = node.audit !== undefined
     if (plumb && hasAudit)
       return { key: 'plumb', message: 'changes by the page would not be in the audit log: use putnext plumb' }

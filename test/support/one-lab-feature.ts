@@ -1,10 +1,10 @@
-/** A program that gives the core a plug-in which knows nothing of labs, and prints its key on each node of a lab. */
+/** A program that gives the core a feature which knows nothing of labs, and prints its key on each node of a lab. */
 
 import * as v from 'valibot'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { unlinkedConfigOf } from '../../src/lab/file/namespace-wiring.ts'
 import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import type { NodeFeature } from '../../src/node/plugin.ts'
+import type { NodeFeature } from '../../src/node/node-feature.ts'
 
 const greetingIn = (file: object): unknown => ('greeting' in file ? file.greeting : null)
 

@@ -1,4 +1,4 @@
-/** The hooks of plug-ins on the control port, and the form of a route. */
+/** The hooks of features on the control port, and the form of a route. */
 import type { IncomingMessage } from 'node:http'
 import type { GenericSchema } from 'valibot'
 import type { NodeConfig } from '../config/schema.ts'

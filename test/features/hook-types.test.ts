@@ -3,8 +3,8 @@
 import { expectTypeOf, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import type { Node } from '../../src/entry/node.ts'
-import { labHooks } from '../../src/lab/plugin.ts'
-import { agentOf, nodeHooks } from '../../src/node/plugin.ts'
+import { labHooks } from '../../src/lab/lab-feature.ts'
+import { agentOf, nodeHooks } from '../../src/node/node-feature.ts'
 import { isProtected } from '../../src/node/services/hooks.ts'
 import type { StartContext } from '../../src/node/steps.ts'
 
@@ -15,15 +15,15 @@ it('a hook accepts only the arguments that it declares', () => {
     isProtected(FEATURES, 42)
     // @ts-expect-error
     agentOf(FEATURES, node.config)?.started(node.config)
-    for (const plugin of nodeHooks(FEATURES)) {
-      plugin.beforeServices?.(node, start)
+    for (const feature of nodeHooks(FEATURES)) {
+      feature.beforeServices?.(node, start)
       // @ts-expect-error
-      plugin.beforeServices?.('not a node', start)
+      feature.beforeServices?.('not a node', start)
       // @ts-expect-error
-      plugin.beforeServices?.(node, null)
+      feature.beforeServices?.(node, null)
     }
     // @ts-expect-error
-    for (const plugin of labHooks(FEATURES)) plugin.announcedBy?.(node)
+    for (const feature of labHooks(FEATURES)) feature.announcedBy?.(node)
   }
   expectTypeOf(neverCalled).toBeFunction()
 })

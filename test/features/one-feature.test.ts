@@ -1,4 +1,4 @@
-/** A plug-in adds a key, a check and a service to a node, and the core needs no other plug-in. */
+/** A feature adds a key, a check and a service to a node, and the core needs no other feature. */
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
@@ -6,17 +6,17 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
-import { nodeHooks } from '../../src/node/plugin.ts'
+import { nodeHooks } from '../../src/node/node-feature.ts'
 
-const PROGRAM = fileURLToPath(new URL('../support/one-plugin.ts', import.meta.url))
+const PROGRAM = fileURLToPath(new URL('../support/one-feature.ts', import.meta.url))
 
-/** In a process of its own, because this one has all plug-ins. */
+/** In a process of its own, because this one has all features. */
 function runNode(keys: object) {
   const file = JSON.stringify({ version: 1, name: 'n1', arena: { size: '1MiB' }, ...keys })
   return spawnSync(process.execPath, [PROGRAM, file], { encoding: 'utf8' })
 }
 
-it("a plug-in's key and service take their places among those of the core", () => {
+it("a feature's key and service take their places among those of the core", () => {
   const { stdout, stderr, status } = runNode({ greeting: {}, services: ['greeter'] })
   expect(status, stderr).toBe(0)
   const { config, services, counters, log } = JSON.parse(stdout)
@@ -28,17 +28,17 @@ it("a plug-in's key and service take their places among those of the core", () =
   expect(log).toEqual(['prepared', 'hello from n1', 'closing', 'closed'])
 })
 
-it("a plug-in's check refuses a file", () => {
+it("a feature's check refuses a file", () => {
   expect(runNode({ kind: 'switch', greeting: {} }).stderr).toContain('greeting: a switch greets nobody')
 })
 
-it('the keys and services of plug-ins that were not given are unknown', () => {
+it('the keys and services of features that were not given are unknown', () => {
   const { stderr } = runNode({ cluster: {}, services: ['names'] })
   expect(stderr).toContain('unknown key "cluster"')
   expect(stderr).toContain('no service is called "names"')
 })
 
-it('no two plug-ins have a key or a service of the same name, or both verify code or issue the certificates of mocks', () => {
+it('no two features have a key or a service of the same name, or both verify code or issue the certificates of mocks', () => {
   const keys = nodeHooks(FEATURES).flatMap(({ keys = {} }) => Object.keys(keys))
   const services = declaredServices(FEATURES).map(([name]) => name)
   expect(keys).toEqual([...new Set(keys)])
@@ -49,9 +49,9 @@ it('no two plug-ins have a key or a service of the same name, or both verify cod
   ).toBeLessThan(2)
 })
 
-it('the example of "Add a plug-in" names files that exist', () => {
+it('the example of "Add a feature" names files that exist', () => {
   const manual = readFileSync(new URL('../../docs/internals/recipes.md', import.meta.url), 'utf8')
-  const paths = [...manual.matchAll(/'\.\.\/\.\.\/\.\.\/(\S+\.ts)'/g)].map(([, path]) => path)
-  expect(paths).toContain('node/plugin.ts')
+  const paths = [...manual.matchAll(/'(?:\.\.\/){2,3}(\S+\.ts)'/g)].map(([, path]) => path)
+  expect(paths).toContain('node/services/declaration.ts')
   expect(paths.filter(path => !existsSync(new URL(`../../src/${path}`, import.meta.url)))).toEqual([])
 })

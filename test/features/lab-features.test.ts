@@ -1,11 +1,11 @@
-/** A plug-in's key of node files is a key of a lab's nodes too, and labs need no other plug-in. */
+/** A feature's key of node files is a key of a lab's nodes too, and labs need no other feature. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 
-const PROGRAM = fileURLToPath(new URL('../support/one-lab-plugin.ts', import.meta.url))
+const PROGRAM = fileURLToPath(new URL('../support/one-lab-feature.ts', import.meta.url))
 
-/** In a process of its own, because this one has all plug-ins. */
+/** In a process of its own, because this one has all features. */
 const runLab = (text: string) =>
   spawnSync(process.execPath, [PROGRAM, `version: 1\nname: x\n${text}`], {
     encoding: 'utf8',

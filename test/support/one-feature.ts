@@ -1,9 +1,9 @@
-/** A program that gives the core a single plug-in of its own, and prints what becomes of the node file in its argument. */
+/** A program that gives the core a single feature of its own, and prints what becomes of the node file in its argument. */
 
 import * as v from 'valibot'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
-import type { NodeFeature } from '../../src/node/plugin.ts'
+import type { NodeFeature } from '../../src/node/node-feature.ts'
 import { declareService } from '../../src/node/services/declaration.ts'
 import { serviceOptions } from '../../src/node/services/options.ts'
 

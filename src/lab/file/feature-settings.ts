@@ -1,10 +1,16 @@
-/** Plug-ins turn their keys in a lab file into fields of its nodes, and those into keys of node files. */
+/** Features turn their keys in a lab file into fields of its nodes, and those into keys of node files. */
 
 import type * as v from 'valibot'
 import type { KeySet, NodeConfig } from '../../node/config/schema.ts'
 import type { Features } from '../../node/features.ts'
 import { perFeatures } from '../../node/features.ts'
-import { type LabNodeKeys, type LabReading, type LoadSupervisor, labHooks, type NodeKeys } from '../plugin.ts'
+import {
+  type LabNodeKeys,
+  type LabReading,
+  type LoadSupervisor,
+  labHooks,
+  type NodeKeys,
+} from '../lab-feature.ts'
 import { labSchemaWith, nodeEntries } from '../topology/schema.ts'
 import type { LabNode } from '../topology/topology.ts'
 
@@ -20,18 +26,18 @@ const passedKeys = perFeatures((features): v.ObjectEntries => {
   return Object.fromEntries(passed)
 })
 
-/** The plug-ins' declarations of keys on nodes. */
+/** The features' declarations of keys on nodes. */
 export const declaredNodeKeys = (features: Features): LabNodeKeys[] =>
-  labHooks(features).flatMap(plugin => plugin.labNodeKeys ?? [])
+  labHooks(features).flatMap(feature => feature.labNodeKeys ?? [])
 
 export const labSchema = perFeatures(features => {
-  const atTop = labHooks(features).flatMap(plugin => plugin.labKeys ?? [])
+  const atTop = labHooks(features).flatMap(feature => feature.labKeys ?? [])
   return labSchemaWith(atTop, [...declaredNodeKeys(features), { keys: passedKeys(features) }])
 })
 
-/** Returns true if a plug-in has this key at the top level of lab files, and not on their nodes. */
+/** Returns true if a feature has this key at the top level of lab files, and not on their nodes. */
 export const isLabWide = (features: Features, key: string): boolean =>
-  labHooks(features).some(plugin => has(plugin.labKeys, key) && !has(plugin.labNodeKeys, key))
+  labHooks(features).some(feature => has(feature.labKeys, key) && !has(feature.labNodeKeys, key))
 
 /** Picks the passed keys of a node in a lab file. */
 export const passedIn = (features: Features, node: object | null | undefined): Record<string, unknown> =>
@@ -45,26 +51,26 @@ function withPassedKeys(node: LabNode, { features, input, complain }: LabReading
   return keys.length === 0 ? node : { ...node, passedOn }
 }
 
-export const placePlugins = (nodes: readonly LabNode[], file: LabReading): readonly LabNode[] =>
+export const placeFeatures = (nodes: readonly LabNode[], file: LabReading): readonly LabNode[] =>
   labHooks(file.features).reduce(
-    (placed, plugin) => plugin.placeInLab?.(placed, file) ?? placed,
+    (placed, feature) => feature.placeInLab?.(placed, file) ?? placed,
     nodes.map(node => withPassedKeys(node, file)) as readonly LabNode[],
   )
 
-export const pluginKeysOf = (features: Features, node: LabNode): NodeKeys =>
-  Object.assign({}, node.passedOn, ...labHooks(features).map(plugin => plugin.inNodeFile?.(node)))
+export const featureKeysOf = (features: Features, node: LabNode): NodeKeys =>
+  Object.assign({}, node.passedOn, ...labHooks(features).map(feature => feature.inNodeFile?.(node)))
 
 export const forTrial = (features: Features, config: NodeConfig): NodeConfig =>
-  labHooks(features).reduce((rest, plugin) => plugin.inLabTrial?.(rest) ?? rest, config)
+  labHooks(features).reduce((rest, feature) => feature.inLabTrial?.(rest) ?? rest, config)
 
 export const announcedAddresses = (features: Features, node: LabNode): string[] =>
-  labHooks(features).flatMap(plugin => plugin.announcedBy?.(node) ?? [])
+  labHooks(features).flatMap(feature => feature.announcedBy?.(node) ?? [])
 
 /** Returns the supervisor of a node, if it has one. @param file - keys of a node file, checked or not */
 export function supervisorOf(
   features: Features,
   file: Readonly<Record<string, unknown>>,
 ): LoadSupervisor | undefined {
-  const supervisions = labHooks(features).flatMap(plugin => plugin.supervision ?? [])
+  const supervisions = labHooks(features).flatMap(feature => feature.supervision ?? [])
   return supervisions.find(({ key }) => file[key] !== undefined)?.load
 }

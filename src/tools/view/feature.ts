@@ -1,7 +1,7 @@
 /** The page that a node serves about itself. */
 
 import type { PacketTextHooks } from '../../lab/keeper/packet-text.ts'
-import type { NodeFeature } from '../../node/plugin.ts'
+import type { NodeFeature } from '../../node/node-feature.ts'
 import { view } from './service/declaration.ts'
 
 export const pageFeature: NodeFeature & PacketTextHooks = {

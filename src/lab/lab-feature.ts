@@ -1,6 +1,6 @@
 /**
- * All that a plug-in may do to a lab, in the order of a lab's life. The types that the hooks name follow in the same
- * order. The hooks for nodes are in `node/plugin.ts`.
+ * All that a feature may do to a lab, in the order of a lab's life. The types that the hooks name follow in the same
+ * order. The hooks for nodes are in `node/node-feature.ts`.
  */
 
 import type { EventLog } from '../node/base/event-log.ts'
@@ -9,7 +9,7 @@ import type { KeySet, NodeConfigInput } from '../node/config/schema.ts'
 import type { ControlClient } from '../node/control/client.ts'
 import { type Features, hooksOf } from '../node/features.ts'
 import type { CloseReport, Node, NodeOptions } from '../node/node.ts'
-import type { NodeFeature } from '../node/plugin.ts'
+import type { NodeFeature } from '../node/node-feature.ts'
 import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player } from './player/player.ts'
@@ -18,20 +18,20 @@ import type { Complain, Complaint, LabKeyPath } from './topology/complaints.ts'
 import type { LabInput } from './topology/schema.ts'
 import type { LabAction, LabEvent, LabMode, LabNode, Topology } from './topology/topology.ts'
 
-/** A plug-in of nodes and labs. */
+/** A feature of nodes and labs. */
 export interface LabFeature extends NodeFeature, LabHooks {}
 
-/** @typeParam Input - a lab file with the plug-in's own keys, which are optional */
+/** @typeParam Input - a lab file with the feature's own keys, which are optional */
 export interface LabHooks<Input extends LabInput = LabInput> {
   // Reading the file
 
   /** Keys at the top level of lab files. Add their names to `LabFileInput`, so that programs can write them. */
   readonly labKeys?: KeySet
-  /** Returns the plug-in's settings that cannot act in this mode. The lab then does not run. */
+  /** Returns the feature's settings that cannot act in this mode. The lab then does not run. */
   ignoredInLab?(input: Input, mode: LabMode): readonly Complaint[]
   /** Keys on the nodes of lab files. A key of node files that neither hook declares is passed on as it is written. */
   readonly labNodeKeys?: LabNodeKeys
-  /** Returns the nodes with the plug-in's own fields, as plain JSON. Services have addresses and absolute paths by now. */
+  /** Returns the nodes with the feature's own fields, as plain JSON. Services have addresses and absolute paths by now. */
   placeInLab?(nodes: readonly LabNode[], file: LabReading<Input>): readonly LabNode[]
   /** Turns those fields into keys of the node's file. */
   inNodeFile?(node: LabNode): NodeKeys | undefined
@@ -44,20 +44,20 @@ export interface LabHooks<Input extends LabInput = LabInput> {
 
   /** Further addresses that a node announces on its links. Its services may still be malformed. */
   announcedBy?(node: LabNode): readonly string[]
-  /** Gives each node a certificate before it starts. The role of the plug-in `trust`; no other may have it. */
+  /** Gives each node a certificate before it starts. The role of the feature `trust`; no other may have it. */
   readonly certifier?: LabCertifier
-  /** Starts and restarts some nodes in place of the lab. The role of the plug-in `centre`. */
+  /** Starts and restarts some nodes in place of the lab. The role of the feature `centre`. */
   readonly supervision?: LabSupervision
   /** Modes `inproc` and `sim`: returns the keys that name folders which end with the lab. Called before each start. */
   inHome?(file: NodeConfigInput, home: NodeHome): NodeKeys | undefined
-  /** Mode `netns`: resolves when the plug-in's services on a node are ready. Called once all nodes run. */
+  /** Mode `netns`: resolves when the feature's services on a node are ready. Called once all nodes run. */
   untilServing?(node: LabNode, control: ControlClient): Promise<unknown> | undefined
   /** Mode `sim`: services that every node has, unless its file says otherwise. */
   readonly simServices?: LabNode['services']
 
   // Playing events
 
-  /** The plug-in's events, by the name of their action. Add the names to `PartActions`. */
+  /** The feature's events, by the name of their action. Add the names to `PartActions`. */
   readonly events?: LabActions
   /** Mode `sim`: loads the players of the events that take virtual time. Each simulation makes one of each. */
   players?(): Promise<readonly (new (stage: SimStage) => Player)[]>
@@ -201,7 +201,7 @@ export interface ActionRules {
   readonly isProgram?: boolean
   /** The page of a simulated lab may play this program. Never set it for one that takes a file. */
   readonly isOnPage?: boolean
-  /** Messages list the action behind this one. Default: the one before it in its plug-in, or the last of all. */
+  /** Messages list the action behind this one. Default: the one before it in its feature, or the last of all. */
   readonly after?: LabAction
   /** Checks the nodes of an action that takes `node` or `nodes`. @throws RangeError */
   checkNodes?(nodes: readonly LabNode[], mode: Topology['mode']): void

@@ -1,9 +1,9 @@
-/** A program that gives the core a single plug-in with lab events, and prints what becomes of the event in its arguments. */
+/** A program that gives the core a single feature with lab events, and prints what becomes of the event in its arguments. */
 
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
+import type { LabFeature } from '../../src/lab/lab-feature.ts'
 import { Player, type Plays, type ResultLine } from '../../src/lab/player/player.ts'
-import type { LabFeature } from '../../src/lab/plugin.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 
 class Naps extends Player {

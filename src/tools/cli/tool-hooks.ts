@@ -16,7 +16,7 @@ export interface ToolHooks extends Feature {
   dryRun?(config: NodeConfig): Promise<DryRun>
   /** For `node status`. */
   statusText?(status: NodeStatus): Promise<StatusText>
-  /** For `module check`: the checks of those exports of a file whose kind belongs to the plug-in. */
+  /** For `module check`: the checks of those exports of a file whose kind belongs to the feature. */
   moduleChecks?(exported: Readonly<Record<string, unknown>>): Promise<readonly SeededCheck[]>
   /** For `doctor`: further fields of its JSON, and lines at the end of its text. */
   doctor?(invocation: Invocation): Promise<{ readonly fields: object; readonly lines: readonly string[] }>
@@ -26,11 +26,11 @@ export interface ToolHooks extends Feature {
 export type SeededCheck = (invocation: Invocation, file: string) => Promise<CaseResult[]>
 
 export interface DryRun {
-  /** The configuration without what the plug-in would need other machines for. */
+  /** The configuration without what the feature would need other machines for. */
   readonly config: NodeConfig
   /** Folders that the node will make, by the key whose `directory` they are. */
   readonly folders?: Readonly<Record<string, string | undefined>>
-  /** Opens the files that the plug-in reads before the node starts. @throws StackError */
+  /** Opens the files that the feature reads before the node starts. @throws StackError */
   readonly open?: (directory: string, disk: Disk) => Promise<unknown>
 }
 

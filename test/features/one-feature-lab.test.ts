@@ -1,21 +1,21 @@
-/** A plug-in adds events to labs, and the core needs no other plug-in. */
+/** A feature adds events to labs, and the core needs no other feature. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 
-const PROGRAM = fileURLToPath(new URL('../support/one-plugin-lab.ts', import.meta.url))
+const PROGRAM = fileURLToPath(new URL('../support/one-feature-lab.ts', import.meta.url))
 
-/** In a process of its own, because this one has all plug-ins. */
+/** In a process of its own, because this one has all features. */
 const play = (mode: string, event: string) =>
   spawnSync(process.execPath, [PROGRAM, mode, event], { encoding: 'utf8' })
 
-it.each(['sim', 'inproc'])("a plug-in's event plays in mode %s", mode => {
+it.each(['sim', 'inproc'])("a feature's event plays in mode %s", mode => {
   const { stdout, stderr, status } = play(mode, 'greet b with=hello')
   expect(status, stderr).toBe(0)
   expect(stdout).toContain('hello, b\n')
 })
 
-it("a plug-in's player prolongs the run and has results, beside those of the core alone", () => {
+it("a feature's player prolongs the run and has results, beside those of the core alone", () => {
   const { stdout, stderr, status } = play('sim', 'nap a for=3s')
   expect(status, stderr).toBe(0)
   const lines = stdout.trimEnd().split('\n')

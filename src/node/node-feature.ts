@@ -1,10 +1,10 @@
 /**
- * All that a plug-in may do to a node. Each folder declares the hooks that it calls, and this file joins them.
- * Plug-ins take their turns at each hook by their `order`.
+ * All that a feature may do to a node. Each folder declares the hooks that it calls, and this file joins them.
+ * Features take their turns at each hook by their `order`.
  */
 import type { SigningHooks } from './base/code-source.ts'
 import type { ConfigHooks, NodeConfig } from './config/schema.ts'
-import type { ControlHooks } from './control/control-plugin.ts'
+import type { ControlHooks } from './control/control-hooks.ts'
 import { type Feature, type Features, hooksOf } from './features.ts'
 import type { GatewayHooks } from './gateway/mocks/mock-root.ts'
 import type { ModuleHooks } from './modules/builtin-modules.ts'
@@ -30,7 +30,7 @@ export interface NodeFeature
     GatewayHooks,
     DryRunHooks,
     SharingHooks {
-  /** The role of the plug-in `centre`. */
+  /** The role of the feature `centre`. */
   readonly agent?: NodeAgent
 }
 
