@@ -21,7 +21,7 @@ root.resolvePath = (_, target) => join(folder, target.split('/').at(-1)!)
 root.loadSync('rpc.proto', { keepCase: true })
 
 const isType = (value: unknown): value is MessageType<unknown> =>
-  typeof value === 'object' && value !== null && 'fields' in value && 'places' in value
+  typeof value === 'object' && value !== null && 'fields' in value && 'indexes' in value
 const types = (Object.values(messages) as readonly unknown[]).filter(isType)
 const known = types.filter(({ name }) => !/^v3(lock|election)pb/.test(name))
 

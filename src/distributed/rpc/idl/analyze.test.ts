@@ -39,7 +39,7 @@ describe('rpc/idl: what is accepted', () => {
     const meaningOf = (above: string, comment: string): string => {
       const { types, programs } = found(text.replace('ABOVE', above).replace('TAG', comment))
       return JSON.stringify([types, programs], (key, value) =>
-        /^(doc|place)$/.test(key) ? undefined : typeof value === 'bigint' ? String(value) : value,
+        /^(doc|span)$/.test(key) ? undefined : typeof value === 'bigint' ? String(value) : value,
       )
     }
     const annotated = meaningOf('', `/* ${tag} */`)
