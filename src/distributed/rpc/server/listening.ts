@@ -36,7 +36,7 @@ export interface RpcListening {
 }
 
 /** A handle that keeps a listening address open. */
-export interface ListeningHandle {
+export interface OpenListener {
   readonly at: RpcListening
   /** Stops accepting connections. A UDP port is a channel, and is closed with the other channels. */
   close(): void
@@ -62,13 +62,13 @@ export async function openListening(
   options: RuledListenOptions,
   records: RpcmodOptions,
   events: ListenerEvents,
-): Promise<ListeningHandle[]> {
+): Promise<OpenListener[]> {
   const { transports = ['tcp', 'udp'], rules } = options
   // UDP cannot have TLS, so a node keeps the port closed unless the rules admit anyone.
   const mayUseUdp = gateOf(host.runtime) === null || rules.every(rule => admitsPlainText(host.runtime, rule))
   if (transports.length === 0) throw new StackError('ERR_BAD_ARGUMENT', 'listen: no transport')
   for (let left = PORT_TRIES; ; left--) {
-    const doors: ListeningHandle[] = []
+    const doors: OpenListener[] = []
     const channels: DatagramChannel[] = []
     try {
       if (transports.includes('tcp') || trustOf(host.runtime) !== null)
@@ -97,7 +97,7 @@ async function openTcp(
   options: RuledListenOptions,
   records: RpcmodOptions,
   events: ListenerEvents,
-): Promise<ListeningHandle> {
+): Promise<OpenListener> {
   const { port, address = '::', settings = {} } = options
   // The server begins TLS itself, when a client asks for it.
   const isOnKernel = listenDriver(host.runtime, 'tcp', { port, address }) !== null

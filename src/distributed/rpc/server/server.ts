@@ -42,7 +42,7 @@ import { type ChannelOwner, ServerChannel } from './channel.ts'
 import { ServerChannels } from './channels.ts'
 import { Dispatch } from './dispatch.ts'
 import { DuplicateCache } from './duplicate-cache.ts'
-import { type ListeningHandle, openListening, type RpcListening, type RpcListenOptions } from './listening.ts'
+import { type OpenListener, openListening, type RpcListening, type RpcListenOptions } from './listening.ts'
 import { restoredReply, type SavedSession } from './saved-sessions.ts'
 import { type ServiceOptions, ServiceQueue } from './service-queue.ts'
 import type { SessionRecord } from './session.ts'
@@ -116,7 +116,7 @@ export class RpcServer {
   private readonly intake: CallIntake
   private readonly owner: ChannelOwner<ServerCall>
   private readonly channels: ServerChannels
-  private readonly doors: ListeningHandle[] = []
+  private readonly doors: OpenListener[] = []
   private readonly sweepTimer = new Timer(now => this.sweep(now))
   private readonly expiryTimer = new Timer(now => this.expire(now))
   private stopping: Promise<void> | null = null
