@@ -17,13 +17,10 @@ async function* tablesFor(
     yield (await import('./lab/lab-commands.ts')).LAB_COMMANDS
     yield (await import('./core-commands.ts')).CORE_COMMANDS
   }
-  for (const feature of toolHooks(await host.features()))
-    if (
-      Object.values(feature.topics ?? {})
-        .flat()
-        .includes(word)
-    )
-      yield (await feature.commands?.()) ?? []
+  for (const feature of toolHooks(await host.features())) {
+    const words = Object.values(feature.topics ?? {}).flat()
+    if (words.includes(word)) yield (await feature.commands?.()) ?? []
+  }
 }
 
 /** Lines that need no command. */
