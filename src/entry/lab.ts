@@ -58,7 +58,8 @@ const LIBRARY = { features: LIBRARY_FEATURES, clientClass: ControlClient }
  *
  * In the mode `sim`, virtual time stands still while your code runs. Prepare the lab with {@link fault}, and then let
  * {@link play} run it to its end. To run your own code in virtual time, use `putnext/simulate`.
- * @typeParam Names - the names of the nodes, which the compiler checks if the lab was given as an object
+ *
+ * `Names` are the names of the nodes, which the compiler checks if the lab was given as an object.
  * @sealed
  */
 declare class StartedLab<Names extends string = string> extends CoreLab<Names> {

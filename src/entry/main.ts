@@ -14,7 +14,7 @@ if (bun || deno) {
   process.exitCode = 1
 } else if (Number.parseInt(process.versions.node, 10) >= OLDEST) {
   const { start } = await import('./start/start.ts')
-  await start('cli/run-process.js')
+  await start('cli/run-process.js') // Built from run-process.ts.
 } else {
   process.stderr.write(
     `putnext needs Node.js ${OLDEST} or later, and this is ${process.versions.node}; install a newer one from nodejs.org\n`,

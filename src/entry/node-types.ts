@@ -22,7 +22,7 @@ import type { ViewContext } from '../tools/view/service/service.ts'
 export type ServicesConfig = FeatureOptions & CoreServices
 
 /**
- * A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null.
+ * A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, and null for each service that is off.
  * @sealed
  */
 export type NodeConfig = ProductConfig & CoreConfig & { services: ServicesConfig }

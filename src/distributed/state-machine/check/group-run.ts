@@ -5,7 +5,7 @@ import { Simulation } from '../../../lab/sim/lab.ts'
 import { World } from '../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
-import type { Features } from '../../../node/features.ts'
+import { type Features, perFeatures } from '../../../node/features.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
@@ -38,17 +38,14 @@ const BLOWS = 2
 const BLOW_MS_MIN = 700
 const RECOVERY = { withinMs: 120_000, pauseMs: 50 }
 
-let parsed: Topology | undefined
-
-function theLab(features: Features): Topology {
+const theLab = perFeatures((features): Topology => {
   const links = [...MEMBERS, ...CLIENT_NODES].flatMap((one, at) =>
     MEMBERS.slice(0, at).map(other => `${other} -- ${one}`),
   )
   const nodes = Object.fromEntries([...MEMBERS, ...CLIENT_NODES].map(name => [name, {}]))
   const lab = { version: 1, name: 'check', defaults: { link: { impair: { delay: '2ms' } } }, nodes, links }
-  parsed ??= parseLab(features, 'check', JSON.stringify(lab), { mode: 'sim' })
-  return parsed
-}
+  return parseLab(features, 'check', JSON.stringify(lab), { mode: 'sim' })
+})
 
 const endsOperator = ({ action, targets }: LabEvent): boolean =>
   (action === 'kill' || action === 'power-off') && targets[0] === OPERATOR
