@@ -141,7 +141,7 @@ export async function connectToStore(
       const { runtime } = host
       return delay(runtime, 1 + runtime.random.below(backoff(1, PAUSE_MS_MAX, attempt)))
     },
-    isUnavailable: (error: unknown) => host.runtime.gone === null && isUnavailable(error),
+    isAway: (error: unknown) => host.runtime.gone === null && isUnavailable(error),
     roundTripMs: () => link.roundTripMs,
     onReplaced: (listener: () => void) => {
       link.onReplaced.add(listener)

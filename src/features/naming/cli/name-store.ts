@@ -18,7 +18,7 @@ const WITHOUT_NAMES =
 /** @param signal - aborts calls; defaults to the command's signal */
 export async function namesStore(invocation: Invocation, signal = invocation.signal): Promise<StoreClient> {
   const api = new StoreV1Client(await namesCaller(invocation, signal))
-  return new StoreClient(Object.assign(api, { isUnavailable }))
+  return new StoreClient(Object.assign(api, { isAway: isUnavailable }))
 }
 
 export async function namesCaller(

@@ -91,7 +91,7 @@ function retryingClient(invocation: Invocation): StoreClient {
   return new StoreClient(
     Object.assign(api, {
       silenceMs: SILENCE_MS,
-      isUnavailable: (error: unknown) => hasAnswered && isUnavailable(error),
+      isAway: (error: unknown) => hasAnswered && isUnavailable(error),
       grant: async (request: GrantRequest) => {
         const reply = await grant(request)
         hasAnswered = true
