@@ -127,10 +127,12 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     expect(await site.run('node status n1')).toMatch(
       /thread 1: [1-9]\d* packets in, \d+ out, \d+ connections?, busy/,
     )
+    // On a busy machine the kernel sends a connection's one byte again, and that copy counts too.
+    const bytes = FLOWS + (node.counters()['tcp']!['duplicate-data'] ?? 0)
     for (const counters of [await client.counters(), node.counters()])
-      expect(counters['tcp']!['bytes-in']).toBe(FLOWS)
+      expect(counters['tcp']!['bytes-in']).toBe(bytes)
     for (const text of [await client.metrics(), node.metrics()])
-      expect(text).toContain(`{part="tcp",counter="bytes-in"} ${FLOWS}\n`)
+      expect(text).toContain(`{part="tcp",counter="bytes-in"} ${bytes}\n`)
     expect((await client.copies()).movedBytes).toBeGreaterThanOrEqual(2 * FLOWS)
     const streams = node.plumbing()
     expect(streams.filter(({ name }) => name === 'tun0' || name === 'tcp:[::]:7')).toMatchObject([
