@@ -26,7 +26,7 @@ async function programOf(
   id: InProcessArm,
   more: { module?: string } = {},
 ): Promise<{ program: SendingProgram; stack: BenchStack }> {
-  const stack = await openStack({ namespace: null, steps: STEPS[id], ...more })
+  const stack = await openStack({ namespace: null, features: FEATURES, steps: STEPS[id], ...more })
   open.push(stack)
   const { runtime } = stack
   const connect = (port: number): TcpConnection => {
