@@ -141,7 +141,7 @@ describe('a command', () => {
   })
 
   const failing = (action: () => unknown): Group =>
-    new Group(defineStateMachine({ ...tickets, commands: { act: action }, queries: { poll: action } }))
+    new Group(defineStateMachine({ ...tickets, commands: { act: action }, queries: { read: action } }))
   const throwing = (thrown: unknown) => () => {
     throw thrown
   }
@@ -188,7 +188,7 @@ describe('a command', () => {
     expect(() => group.call('act')).toThrow(
       failure({ ...fields, mayHaveRun: true, outcome: 'answered' }, message),
     )
-    expect(() => group.query('look')).toThrow(failure({ ...fields, mayHaveRun: false }, message))
+    expect(() => group.query('read')).toThrow(failure({ ...fields, mayHaveRun: false }, message))
     group.compare()
     expect(group.faults).toEqual([undefined, undefined, undefined])
   })
