@@ -20,6 +20,7 @@ let checkCount: number
 /** Opens the part from the store, as the next centre does. */
 async function open(): Promise<void> {
   const context = {
+    features: FEATURES,
     ...{ host: world.node('router'), store, signal: new AbortController().signal, nodes, restartKeysOf },
     reassign: () => {},
     mistakesOf: (file: NodeFile) => {
