@@ -21,7 +21,8 @@ let checkCount: number
 async function open(): Promise<void> {
   const context = {
     features: FEATURES,
-    ...{ host: world.node('router'), store, signal: new AbortController().signal, nodes, restartKeysOf },
+    ...{ host: world.node('router'), store, signal: new AbortController().signal, nodes },
+    restartKeysOf: restartKeysOf.bind(null, FEATURES),
     reassign: () => {},
     mistakesOf: (file: NodeFile) => {
       checkCount++
