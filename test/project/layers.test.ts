@@ -252,11 +252,11 @@ describe('check-layers', () => {
   })
 
   it('puts node/node-feature.ts above the folders whose hooks it joins', () => {
-    const node = { 'src/node/node.ts': `import type { NodeFeature } from './feature.ts'` }
+    const node = { 'src/node/node.ts': `import type { NodeFeature } from './node-feature.ts'` }
     const type = `import type { Node } from './node.ts'`
     expect(judged({ 'src/node/node-feature.ts': type })).toEqual([])
     expect(judged({ ...node, 'src/node/node-feature.ts': type })).toEqual([
-      expect.stringMatching(/^src\/node\/node.ts:1: .*; not node\/feature.ts$/),
+      expect.stringMatching(/^src\/node\/node.ts:1: .*; not node\/node-feature.ts$/),
       expect.stringContaining('in a circle'),
     ])
     expect(judged({ 'src/node/node-feature.ts': `import type { Lab } from '../lab/sim/lab.ts'` })).toEqual([
