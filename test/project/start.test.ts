@@ -38,11 +38,11 @@ describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { time
   })
 
   const noGuest = missing('namespaces', 'tun')
-  it.skipIf(noGuest !== '')(titled('has neither plug-ins nor YAML for exec', noGuest), async () => {
+  it.skipIf(noGuest !== '')(titled('has neither features nor YAML for exec', noGuest), async () => {
     // With a fault, the node starts even for a program that sends nothing.
     const { sources } = await loadedCode(['exec', '--impair', 'delay=1ms', '--', 'true'])
     expect(sources).toContain(STACK)
-    expect(sources.filter(path => /entry\/plugins\.ts|node_modules\/yaml\//.test(path))).toEqual([])
+    expect(sources.filter(path => /entry\/features\.ts|node_modules\/yaml\//.test(path))).toEqual([])
   })
 
   it('has neither a package nor the stack for the help', async () => {

@@ -11,6 +11,7 @@ import type { Complain, LabKeyPath } from '../topology/complaints.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import type { CopyInput } from './copies.ts'
 import { placeFeatures } from './feature-settings.ts'
+import { filtersForwardedTcp } from './filters-tcp.ts'
 
 type Services = LabNode['services']
 type Replace<Result = string> = (text: string, path: LabKeyPath) => Result
@@ -115,5 +116,14 @@ export function placeServices(
       )
     return node
   })
-  return placeFeatures(placed, { features, input, mode, directory: base, complain, addressOf, folderOf })
+  return placeFeatures(placed, {
+    features,
+    input,
+    mode,
+    directory: base,
+    complain,
+    addressOf,
+    folderOf,
+    filtersForwardedTcp,
+  })
 }

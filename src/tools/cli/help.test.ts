@@ -1,13 +1,13 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../test/support/cli/run-line.ts'
-import { COMMANDS, GROUPS } from '../../entry/commands.ts'
+import { COMMANDS, GROUPS, TOPICS } from '../../entry/commands.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 import { allTopics } from './topics.ts'
 
 const run = (line: string, options: RunOptions = {}): Promise<Said> =>
-  runLine({ commands: COMMANDS, groups: GROUPS }, line, options)
+  runLine({ commands: COMMANDS, groups: GROUPS, topics: TOPICS }, line, options)
 
 const unwrapped = (help: string): string => help.replace(/\n {4,}/g, ' ').replace(/ +/g, ' ')
 

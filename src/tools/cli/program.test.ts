@@ -7,7 +7,7 @@ import { commandPages } from '../../../test/support/cli/command-pages.ts'
 import { tcpSettingsReference } from '../../../test/support/cli/reference.ts'
 import { type RunOptions, runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { HAS_LAYER } from '../../../test/support/layer.ts'
-import { COMMANDS, GROUPS } from '../../entry/commands.ts'
+import { COMMANDS, GROUPS, TOPICS } from '../../entry/commands.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { packagePath } from '../../stack/host/package-path.ts'
@@ -270,7 +270,7 @@ describe('cli/exit codes', () => {
   })
 
   it('help names every exit code', async () => {
-    const { stdout } = await runLine({ commands: COMMANDS, groups: GROUPS }, '--help --all')
+    const { stdout } = await runLine({ commands: COMMANDS, groups: GROUPS, topics: TOPICS }, '--help --all')
     for (const [code, text] of EXIT_CODES) expect(stdout.replace(/\s+/g, ' ')).toContain(` ${code} ${text} `)
   })
 })

@@ -2,11 +2,7 @@
 
 import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
-import type { LabModule } from '../../../lab/topology/topology.ts'
-import { StackError } from '../../../stack/base/errors.ts'
-import { distinguishesTransports } from '../../../stack/inet/filter/distinguishes-transports.ts'
-import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
-import type { FilterHook } from '../../../stack/inet/filter/rules/rule-set.ts'
+import { rulesIn } from '../../../lab/topology/topology.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'
 import { transportKey } from '../transport-key.ts'
 
@@ -15,33 +11,12 @@ interface TransportKey {
 }
 interface LabWithTransport extends LabInput<TransportKey>, TransportKey {}
 
-/** The hooks that a forwarded packet passes in a node's main filter, and in a filter on a link. */
-const MAIN_HOOKS: readonly FilterHook[] = ['prerouting', 'forward', 'postrouting']
-const LINK_HOOKS: readonly FilterHook[] = ['prerouting', 'input', 'output', 'postrouting']
-
-/** Rules with a mistake count as none: the filter itself reports the mistake. */
-function tells(rules: unknown, hooks: readonly FilterHook[]): boolean {
-  try {
-    return typeof rules === 'string' && distinguishesTransports(readCommands(rules, 'rules').rules, hooks)
-  } catch (error) {
-    if (error instanceof StackError) return false
-    throw error
-  }
-}
-
-const rulesIn = (module: LabModule): unknown =>
-  typeof module === 'string' ? undefined : Object(module['filter']).rules
-
-/** Whether a node's rules may tell forwarded TCP from a transport. */
-const filtersForwardedTcp = ({ filter, modules }: ProductLabNode): boolean =>
-  tells(filter?.rules, MAIN_HOOKS) || modules.some(module => tells(rulesIn(module), LINK_HOOKS))
-
 const isFilteringRouter = ({ kind, forward, filter, modules }: ProductLabNode): boolean =>
   kind === 'stack' && forward !== false && (filter !== undefined || modules.some(rulesIn))
 
 function placeTransport(
   nodes: readonly ProductLabNode[],
-  { input, complain }: LabReading<LabWithTransport>,
+  { input, complain, filtersForwardedTcp }: LabReading<LabWithTransport>,
 ): ProductLabNode[] {
   const placed = nodes.map(node => {
     const own = input.nodes[node.name]?.transport
