@@ -3,7 +3,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { distinguishesTransports } from '../../stack/inet/filter/distinguishes-transports.ts'
 import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
 import type { FilterHook } from '../../stack/inet/filter/rules/rule-set.ts'
-import { rulesIn } from '../topology/topology.ts'
+import { type LabNode, rulesIn } from '../topology/topology.ts'
 
 /** The hooks that a forwarded packet passes in a node's main filter, and in a filter on a link. */
 const MAIN_HOOKS: readonly FilterHook[] = ['prerouting', 'forward', 'postrouting']
@@ -20,5 +20,5 @@ function tells(rules: unknown, hooks: readonly FilterHook[]): boolean {
 }
 
 /** Whether a node's rules may tell forwarded TCP from a transport. */
-export const filtersForwardedTcp = ({ filter, modules }: ProductLabNode): boolean =>
+export const filtersForwardedTcp = ({ filter, modules }: LabNode): boolean =>
   tells(filter?.rules, MAIN_HOOKS) || modules.some(module => tells(rulesIn(module), LINK_HOOKS))
