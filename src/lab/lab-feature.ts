@@ -92,7 +92,7 @@ export interface LabReading<Input extends LabInput = LabInput> {
   readonly complain: Complain
   /** Replaces a node's name with its address, or complains. Leaves an address as it is. */
   addressOf(text: string, path: LabKeyPath): string
-  /** Whether a node's rules may tell forwarded TCP from a user's transport. */
+  /** Returns true if the node's filter may treat forwarded TCP differently from a user's transport. */
   filtersForwardedTcp(node: LabNode): boolean
   /** Name of a node's own folder within a directory that the file names. */
   folderOf(node: LabNode): string

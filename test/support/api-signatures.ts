@@ -76,7 +76,7 @@ const KEYWORDS: Readonly<Record<string, string>> = {
   TSTypeAliasDeclaration: 'type',
 }
 
-/** Whether a type of `src/entry` only adds the features' members to one of the core, which a reader cannot see. */
+/** Returns true for a type of `src/entry` that extends a type of the core. The pages show the two as one. */
 const extendsCore = (path: string, node: SyntaxNode): boolean =>
   path.startsWith('src/entry/') && /\bCore[A-Z]/.test(codeOf(sourceFile(path).text, node))
 

@@ -19,6 +19,6 @@ function tells(rules: unknown, hooks: readonly FilterHook[]): boolean {
   }
 }
 
-/** Whether a node's rules may tell forwarded TCP from a transport. */
+/** Returns true if the node's filter may treat forwarded TCP differently from a user's transport. */
 export const filtersForwardedTcp = ({ filter, modules }: LabNode): boolean =>
   tells(filter?.rules, MAIN_HOOKS) || modules.some(module => tells(rulesIn(module), LINK_HOOKS))

@@ -1,6 +1,6 @@
 import type { LabHandle } from '../kinds/lab-handle.ts'
 
-/** What a keeper gives to the function that starts and holds its lab. */
+/** The keeper's signal and callbacks for the function that starts and holds its lab. */
 export interface HoldSteps {
   /** Aborts the start. */
   readonly signal: AbortSignal

@@ -226,7 +226,7 @@ export interface ServiceInfo<
   readonly inLab?: Readonly<Record<string, LabMeaning>>
   /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
   readonly usesClusterStore?: boolean
-  /** Whether a centre may depend on the service. A managed node then starts its services without waiting for one. */
+  /** True if a centre may need the service. A managed node then starts its services without waiting for a centre. */
   readonly precedesCentre?: boolean
   /** Whether the service forwards packets. If so, a lab enables forwarding on its node. */
   readonly forwards?: boolean

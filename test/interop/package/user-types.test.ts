@@ -38,7 +38,7 @@ export const asMachine = (machine: VirtualMachine): OptionsOfNode => ({ machine 
 export const asCredentials = (held: HeldCredentials): Credentials => held
 `
 
-/** The plug-ins add these members, and a program must see them. */
+/** The features add these members, and a program must see them. */
 const OF_PARTS = `
 import type { Node as WholeNode, NodeConfig, NodeOptions, NodeStatus, ServiceContext } from 'putnext/node'
 

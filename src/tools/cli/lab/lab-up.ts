@@ -169,7 +169,7 @@ interface ModeSteps {
   advise?(topology: Topology, invocation: Invocation): void
   /** Absent if the lab plays its events by itself. */
   preparePlay?(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined>
-  /** What `--reconfigure` would do. Absent if a running lab cannot be changed. */
+  /** Lists the changes that `--reconfigure` would make. Absent if a running lab cannot be changed. */
   preview?(features: Features, topology: Topology): Preview
   start(topology: Topology, invocation: Invocation, play?: PlayFile): Promise<number | undefined>
 }

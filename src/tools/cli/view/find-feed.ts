@@ -125,7 +125,7 @@ function plumbingOfRunning({ name, view }: NamedLab, state: string): string | un
   )
 }
 
-/** What `putnext view` does with a lab's key `view`, and how `lab record` runs a simulation. */
+/** Hooks for `putnext view`, which reads a lab's key `view`, and for `lab record`, which runs its own simulation. */
 interface FeedHooks extends Pick<StartFeedOptions, 'simulate'> {
   /** May make the feed of a lab file, before any of its code is loaded. */
   takeOver?(lab: OwnLab, state: string): Promise<Feed | null>
