@@ -1,35 +1,33 @@
 /**
  * All that a feature may do to a node. Each folder declares the hooks that it calls, and this file joins them.
- * Features take their turns at each hook by their `order`.
+ * Features take their turns at each hook in the order of their list.
  */
-import type { SigningHooks } from './base/code-source.ts'
+
 import type { ConfigHooks, NodeConfig } from './config/schema.ts'
 import type { ControlHooks } from './control/control-hooks.ts'
 import { type Feature, type Features, hooksOf } from './features.ts'
-import type { GatewayHooks } from './gateway/mocks/mock-root.ts'
 import type { ModuleHooks } from './modules/builtin-modules.ts'
 import type { Node } from './node.ts'
-import type { DryRunHooks } from './process/dry-run.ts'
 import type { RunNode } from './process/incarnation.ts'
 import type { SharingHooks } from './process/sharing.ts'
 import type { ProcessorHooks } from './processors/program-tasks.ts'
 import type { RunningHooks } from './running/hooks.ts'
+import type { NodeSecurity } from './security.ts'
 import type { DeclarationHooks } from './services/hooks.ts'
 import type { AgentHooks, LifeHooks } from './steps.ts'
 
 export interface NodeFeature
   extends Feature,
-    SigningHooks,
     DeclarationHooks,
     ConfigHooks,
     ModuleHooks,
     RunningHooks,
     ProcessorHooks,
-    LifeHooks<Node>,
+    LifeHooks,
     ControlHooks,
-    GatewayHooks,
-    DryRunHooks,
     SharingHooks {
+  /** The role of the feature `trust`. */
+  readonly security?: NodeSecurity
   /** The role of the feature `centre`. */
   readonly agent?: NodeAgent
 }

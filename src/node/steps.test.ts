@@ -2,13 +2,15 @@ import { expect, it } from 'vitest'
 import { checkNodeConfig } from './config/config.ts'
 import { Node } from './node.ts'
 import type { NodeFeature } from './node-feature.ts'
+import type { NodeHost } from './node-host.ts'
 
 const start = (features: readonly NodeFeature[], name = 'n1'): Promise<Node> =>
   Node.open(features, checkNodeConfig(features, { version: 1, name, services: { echo: true } }), {
     shim: null,
   })
 
-const echoOf = ({ services }: Node): string => ('services' in services.counters ? ', echo runs' : '')
+const echoOf = (node: NodeHost): string =>
+  'services' in (node as Node).services.counters ? ', echo runs' : ''
 
 function noting(name: string, notes: string[]): NodeFeature {
   return {

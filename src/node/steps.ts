@@ -1,11 +1,12 @@
 /**
  * The hooks that the class `Node` calls, in the order of its life. `Node.setUp` and `Node.end` show them among the
- * core's own steps. `Host` is the class that calls them.
+ * core's own steps.
  */
 
 import type { Machine } from '../stack/machine/machine.ts'
 import type { NodeConfig } from './config/schema.ts'
 import type { HookWork } from './features.ts'
+import type { NodeHost } from './node-host.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { ConfiguredParts } from './running/apply-settings.ts'
 import type { MetricFamily } from './status/metrics.ts'
@@ -19,21 +20,20 @@ export interface StartContext extends ConfiguredParts {
   startServices(): Promise<void>
 }
 
-export interface LifeHooks<Host> {
+export interface LifeHooks {
   /** Runs on the first processor when filter, links and routes are there. If it fails, the node does not start. */
-  beforeServices?(node: Host, start: StartContext): HookWork
+  beforeServices?(node: NodeHost, start: StartContext): HookWork
   /** Runs on the first processor after the services or their agent, and before programs in other processes can connect. */
-  afterServices?(node: Host, start: StartContext): HookWork
+  afterServices?(node: NodeHost, start: StartContext): HookWork
   /** Returns its fields of `GET /status`. */
-  status?(node: Host): object
+  status?(node: NodeHost): object
   /** Returns its gauges for `GET /metrics`. */
-  gauges?(node: Host): MetricFamily[]
+  gauges?(node: NodeHost): MetricFamily[]
   /** Runs on each processor before the network closes, also after a failed start. `delivers` is false on a kill. */
-  servicesClosed?(node: Host, delivers: boolean): HookWork
-  readonly agent?: AgentHooks<Host>
+  servicesClosed?(node: NodeHost, delivers: boolean): HookWork
 }
 
-/** The part of a `NodeAgent` that runs inside the node. */
+/** The part of a `NodeAgent` that runs inside the node. It may change the node, so `Host` is the node's class. */
 export interface AgentHooks<Host> {
   /** Returns true for the nodes of this agent. The hooks below are called only for those. */
   manages(config: NodeConfig): boolean

@@ -5,7 +5,7 @@ import { FEATURES } from '../../src/entry/features.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { labHooks } from '../../src/lab/lab-feature.ts'
 import { agentOf, nodeHooks } from '../../src/node/node-feature.ts'
-import { isProtected } from '../../src/node/services/hooks.ts'
+import { isProtected } from '../../src/node/security.ts'
 import type { StartContext } from '../../src/node/steps.ts'
 
 it('a hook accepts only the arguments that it declares', () => {

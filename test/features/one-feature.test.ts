@@ -38,15 +38,12 @@ it('the keys and services of features that were not given are unknown', () => {
   expect(stderr).toContain('no service is called "names"')
 })
 
-it('no two features have a key or a service of the same name, or both verify code or issue the certificates of mocks', () => {
+it('no two features have a key or a service of the same name, or both secure a node', () => {
   const keys = nodeHooks(FEATURES).flatMap(({ keys = {} }) => Object.keys(keys))
   const services = declaredServices(FEATURES).map(([name]) => name)
   expect(keys).toEqual([...new Set(keys)])
   expect(services).toEqual([...new Set(services)])
-  expect(nodeHooks(FEATURES).filter(({ verifier }) => verifier !== undefined).length).toBeLessThan(2)
-  expect(
-    nodeHooks(FEATURES).filter(({ makeMockIssuer }) => makeMockIssuer !== undefined).length,
-  ).toBeLessThan(2)
+  expect(nodeHooks(FEATURES).filter(({ security }) => security !== undefined).length).toBeLessThan(2)
 })
 
 it('the example of "Add a feature" names files that exist', () => {

@@ -34,7 +34,7 @@ function bodiesOf({ entries, options = [] }: BodySchema): string[] {
   return [`\`{${fields.join(', ')}}\``]
 }
 
-async function requestItem(route: ControlRoute): Promise<string> {
+async function requestItem(route: ControlRoute<never>): Promise<string> {
   const { schema } = 'load' in route ? await route.load() : route
   const bodies = schema === undefined ? [] : bodiesOf(schema)
   const request = `\`${route.method} ${route.path}\``

@@ -57,6 +57,12 @@ describe('check-layers', () => {
       'stack/base may import nothing; not stack/streams',
     ],
     [
+      'the class Node in a feature',
+      'src/features/f/a.ts',
+      `import type { Node } from '../../node/node.ts'`,
+      'may not name the class Node',
+    ],
+    [
       'a type of a floor above',
       'src/stack/inet/ip/a.ts',
       `import type { X } from '../../driver/x.ts'`,

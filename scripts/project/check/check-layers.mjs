@@ -29,7 +29,7 @@ const STACK = on(
 )
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
-  ...on('node', 'features.ts base loop tasks services flows dns config modules network links'),
+  ...on('node', 'features.ts base loop tasks services security.ts flows dns config modules network links'),
   ...on('node', 'plumbing status watch guard running processors . control gateway process node-feature.ts'),
 ]
 const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
@@ -214,6 +214,12 @@ const PACKAGES = {
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
 const MAY_USE_TESTING = ['entry', 'tools/bench', 'tools/cli']
 
+/** The files of the distributed layer that make or end nodes. All others get a `NodeHost`, and may not name the class. */
+const OWNS_NODES = on(
+  'src/features',
+  'boot/first-boot.ts centre/managed/supervised-node.ts balancer/bench/farm-world.ts',
+)
+
 /** Further packages that tests may use: the runner, its helpers and Node itself. */
 const TEST_PACKAGES = ['vitest', 'fast-check', 'ipaddr.js', '@valibot/to-json-schema']
 
@@ -271,6 +277,9 @@ function judge(from, specifier) {
   if (to.isTesting && !from.isTest && !from.isTesting && !MAY_USE_TESTING.includes(from.folder)) {
     return `imports ${to.path}, which is for tests`
   }
+  const isInLayer = ['distributed', 'features'].includes(from.floor) && !from.isTest && !from.isTesting
+  if (isInLayer && target === 'src/node/node.ts' && !OWNS_NODES.includes(from.path))
+    return 'may not name the class Node; use NodeHost of src/node/node-host.ts'
   if (to.folder === from.folder || from.folder === 'entry') return null
   if (to.folder === 'entry' && from.isTest) return null
   if (to.folder === 'entry') return `imports ${to.path}, which re-exports folders above ${from.folder}`

@@ -1,4 +1,4 @@
-/** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
+/** The audit log in a node. It opens after trust has started, and closes after the services. */
 
 import type { NodeFeature } from '../../node/node-feature.ts'
 import type { StartContext } from '../../node/steps.ts'

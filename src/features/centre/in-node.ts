@@ -1,4 +1,4 @@
-/** The centre in a `Node`: the follower of a managed one, and the metrics of a centre. */
+/** The centre in a node: the follower of a managed one, and the metrics of a centre. */
 
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
@@ -9,7 +9,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { CallTally, callTallies } from '../../stack/transport/call-tally.ts'
 import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
 import type { ManagedOptions } from './managed/image.ts'
-import type { NodeFollower } from './managed/node-parts.ts'
+import type { ManagedNode, NodeFollower } from './managed/node-parts.ts'
 import { centre as centreService } from './service/declaration.ts'
 import { NODE_TROUBLES } from './service/protocol/overview.ts'
 
@@ -18,7 +18,7 @@ const followers = new WeakMap<Runtime, NodeFollower>()
 /** Returns null unless the node is managed. */
 export const followerOf = ({ runtime }: ProductNode): NodeFollower | null => followers.get(runtime) ?? null
 
-async function openFollower(node: ProductNode, start: StartContext): Promise<void> {
+async function openFollower(node: ManagedNode, start: StartContext): Promise<void> {
   const { CentreFollower } = await import('./managed/follower.ts')
   followers.set(
     node.runtime,

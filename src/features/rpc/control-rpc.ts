@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { port, text, whole } from '../../node/base/check-request.ts'
-import type { ControlContext } from '../../node/control/context.ts'
-import type { RouteHandler } from '../../node/control/control-hooks.ts'
+import type { RouteContext, RouteHandler } from '../../node/control/control-hooks.ts'
 import type { RpcOptions } from '../../node/control/rpc-messages.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'
@@ -24,7 +23,7 @@ const rpcRequest: v.GenericSchema<RpcOptions, unknown> = v.strictObject({
 
 export const rpcRoute: RouteHandler = { schema: rpcRequest, run: postRpc }
 
-async function postRpc({ node, url, body, response, signal }: ControlContext): Promise<void> {
+async function postRpc({ node, url, body, response, signal }: RouteContext): Promise<void> {
   const serverName = url.searchParams.get('serverName') ?? undefined
   const store = url.searchParams.get('store') ?? undefined
   if (store !== undefined && !/^-?\d{1,19}$/.test(store))

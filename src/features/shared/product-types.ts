@@ -9,7 +9,7 @@ import type { StateMachineStatus } from '../../distributed/state-machine/member/
 import type { LabNode, Topology } from '../../lab/topology/topology.ts'
 import type { NodeConfig, NodeConfigInput } from '../../node/config/schema.ts'
 import type { ServiceEntries, ServicesConfig } from '../../node/config/services.ts'
-import type { Node } from '../../node/node.ts'
+import type { NodeHost } from '../../node/node-host.ts'
 import type { ServicesHost } from '../../node/running/hooks.ts'
 import type { NodeStatus } from '../../node/status/node-status.ts'
 import type { view } from '../../tools/view/service/declaration.ts'
@@ -108,8 +108,8 @@ export interface ProductStatus extends NodeStatus {
   readonly centre?: FollowerStatus
 }
 
-export interface ProductNode extends Node {
-  config: ProductConfig
+export interface ProductNode extends NodeHost {
+  readonly config: ProductConfig
   status(): ProductStatus
 }
 

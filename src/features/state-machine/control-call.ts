@@ -2,8 +2,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
 import * as v from 'valibot'
 import { text } from '../../node/base/check-request.ts'
-import type { ControlContext } from '../../node/control/context.ts'
-import type { RouteHandler } from '../../node/control/control-hooks.ts'
+import type { RouteContext, RouteHandler } from '../../node/control/control-hooks.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { thrownMessage } from '../../stack/base/user-code.ts'
 import type { ProductServices } from '../shared/product-types.ts'
@@ -23,7 +22,7 @@ export type MachineCallAnswer =
 
 export const callRoute: RouteHandler = { schema: callRequest, run: postCall }
 
-async function postCall({ node, body, signal }: ControlContext): Promise<MachineCallAnswer> {
+async function postCall({ node, body, signal }: RouteContext): Promise<MachineCallAnswer> {
   const { machine, call, argument } = body as MachineCallRequest
   const all = node.services.hostedBy(stateMachines)
   const running = all.get(machine)

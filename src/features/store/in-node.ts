@@ -1,7 +1,7 @@
 /** The store's entries in the status and the metrics of a node. */
 
-import type { Node } from '../../node/node.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
+import type { NodeHost } from '../../node/node-host.ts'
 import { gauge } from '../../node/status/metrics.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { machineMembersOf } from '../state-machine/in-node.ts'
@@ -9,10 +9,10 @@ import { store } from './service/store/declaration.ts'
 
 export type DiskUser = 'store' | 'audit'
 
-const serverOf = ({ services }: Node) => services.find(store)?.running.server
+const serverOf = ({ services }: NodeHost) => services.find(store)?.running.server
 
 /** The parts whose last write failed for lack of room, unless there is room again. */
-function fullDisks(node: Node): DiskUser[] {
+function fullDisks(node: NodeHost): DiskUser[] {
   const parts: DiskUser[] = []
   const server = serverOf(node)
   if (server !== undefined && 'isDiskFull' in server && server.isDiskFull) parts.push('store')

@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { certificateGroup } from '../../distributed/serving/label-options.ts'
-import type { ControlContext } from '../../node/control/context.ts'
-import type { RouteHandler } from '../../node/control/control-hooks.ts'
+import type { RouteContext, RouteHandler } from '../../node/control/control-hooks.ts'
 import { nodeName } from '../../node/services/options.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { authorityOf } from './in-node.ts'
@@ -47,7 +46,7 @@ export interface JoinedFiles {
   readonly key: string
 }
 
-function requireAuthority({ node }: ControlContext): AuthorityService {
+function requireAuthority({ node }: RouteContext): AuthorityService {
   const authority = authorityOf(node)
   if (authority !== null) return authority
   throw new StackError('ERR_NOT_FOUND', `${node.name} is not a CA`, {
@@ -55,14 +54,14 @@ function requireAuthority({ node }: ControlContext): AuthorityService {
   })
 }
 
-async function postCode(context: ControlContext): Promise<unknown> {
+async function postCode(context: RouteContext): Promise<unknown> {
   const { lifetimeMs, ...grant } = context.body as v.InferOutput<typeof codeRequest>
   const authority = requireAuthority(context)
   const code = await authority.makeCode(grant, BY, lifetimeMs)
   return { ...code, root: authority.root.fingerprint, authority: authority.address }
 }
 
-async function postRevoke(context: ControlContext): Promise<unknown> {
+async function postRevoke(context: RouteContext): Promise<unknown> {
   const { target, reason } = context.body as v.InferOutput<typeof revokeRequest>
   const authority = requireAuthority(context)
   const revoked = await authority.revoke(target, reason, BY)
@@ -70,7 +69,7 @@ async function postRevoke(context: ControlContext): Promise<unknown> {
   return { revoked: revoked.map(shownOf), withinMs: authority.refreshMs, unconfirmed }
 }
 
-async function postJoin({ node, body, signal }: ControlContext): Promise<JoinedFiles> {
+async function postJoin({ node, body, signal }: RouteContext): Promise<JoinedFiles> {
   const { joinAuthority } = await import('./service/authority/client/join.ts')
   return joinAuthority(node, body as JoinRequest, signal)
 }

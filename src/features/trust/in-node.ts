@@ -1,4 +1,4 @@
-/** Trust in a `Node`. Every node loads this file, so the steps import their work. */
+/** Trust in a node. Every node loads this file, so the steps import their work. */
 
 import type {
   CredentialState,
@@ -8,7 +8,7 @@ import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
 import { readKeyWord } from '../../distributed/trust/signatures/key-word.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
-import type { ProgramNode } from '../../node/processors/program-tasks.ts'
+import type { NodeSecurity, SecuredNode } from '../../node/security.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import { processorTask } from '../../node/tasks/tasks.ts'
@@ -66,6 +66,31 @@ function gauges(node: ProductNode): MetricFamily[] {
   ]
 }
 
+const security: NodeSecurity = {
+  protects: config => config.trust !== undefined,
+  warnings: ({ trust }: ProductConfig) =>
+    trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
+      ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']
+      : [],
+  verifier: {
+    readKeyWord,
+    openGate: async (...given) => (await import('./code-gate.ts')).openGate(...given),
+  },
+  // Only the first processor renews the certificate and fetches revocations.
+  shareCredentials({ runtime, processors }) {
+    const credentials = credentialsOf(runtime)
+    if (credentials === null || credentials.onChange !== null) return
+    credentials.onChange = () =>
+      void processors!.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
+    credentials.onChange()
+  },
+  async followCredentials(node: SecuredNode & { config: ProductConfig }) {
+    if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
+  },
+  programFacts: ({ trust }: ProductConfig) => trust && { trust: { plain: trust.plain ?? [] } },
+  makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
+}
+
 export const trustInNode: Partial<NodeFeature> = {
   builtinModules: [integrityModule],
   joinProcessor({ runtime, processors }) {
@@ -84,30 +109,9 @@ export const trustInNode: Partial<NodeFeature> = {
     }
   },
   gauges,
-  protects: config => config.trust !== undefined,
-  warnings: ({ trust }: ProductConfig) =>
-    trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
-      ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']
-      : [],
-  verifier: {
-    readKeyWord,
-    openGate: async (...given) => (await import('./code-gate.ts')).openGate(...given),
-  },
-  // Only the first processor renews the certificate and fetches revocations.
-  shareCredentials({ runtime, processors }) {
-    const credentials = credentialsOf(runtime)
-    if (credentials === null || credentials.onChange !== null) return
-    credentials.onChange = () =>
-      void processors!.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
-    credentials.onChange()
-  },
-  async followCredentials(node: ProgramNode & { config: ProductConfig }) {
-    if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
-  },
   afterServices: (node: ProductNode, start) =>
     node.config.trust?.authority !== undefined || authorityOf(node) !== null
       ? renewal(node, start)
       : undefined,
-  programFacts: ({ trust }: ProductConfig) => trust && { trust: { plain: trust.plain ?? [] } },
-  makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
+  security,
 }

@@ -2,6 +2,7 @@
  * Starts a node's `trust`, before its services. Only a node that has the key loads this file. Services with
  * `kernel: true` run in the same runtime, so it covers them too.
  */
+
 import { resolve } from 'node:path'
 import { signCalls } from '../../distributed/trust/audit/call-signer.ts'
 import type { CredentialFiles } from '../../distributed/trust/certificates/files.ts'
@@ -12,7 +13,7 @@ import {
 import { readOwnCredentials, watchCredentials } from '../../distributed/trust/certificates/watched-files.ts'
 import { enableTrust, type TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { Features } from '../../node/features.ts'
-import type { ProgramNode } from '../../node/processors/program-tasks.ts'
+import type { SecuredNode } from '../../node/security.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { isPem } from '../../stack/base/text/pem.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
@@ -65,7 +66,7 @@ export function startTrust(
 
 /** Starts `trust` on a further processor, with the credentials of the first, or changes its rules. */
 export function followTrust(
-  { features, runtime, config }: ProgramNode & { config: ProductConfig },
+  { features, runtime, config }: SecuredNode & { config: ProductConfig },
   state: CredentialState,
 ): void {
   const allow = withDefaultRules(features, config.services, config.trust?.allow)

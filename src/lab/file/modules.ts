@@ -1,7 +1,6 @@
 /** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
 import { resolve } from 'node:path'
-import { signatures } from '../../node/base/code-source.ts'
 import { autopushSpecOf } from '../../node/config/module-entry.ts'
 import { portDriverMistake } from '../../node/config/network.ts'
 import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
@@ -10,6 +9,7 @@ import { perFeatures } from '../../node/features.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
 import { findModuleFile, isModulePath } from '../../node/modules/module-path.ts'
+import { signatures } from '../../node/security.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { Registry } from '../../stack/streams/registry.ts'

@@ -1,6 +1,6 @@
 /** Players play events in virtual time, and report their results. */
 
-import type { Node } from '../../node/node.ts'
+import type { NodeHost } from '../../node/node-host.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import { type LabEvent, nodeOf } from '../topology/topology.ts'
 import type { RunningNodes, SimStage, StageWorld } from './stage.ts'
@@ -33,7 +33,7 @@ export abstract class Player<Stage extends SimStage = SimStage> {
   /** Loads what takes real time, before the nodes start. */
   prepare?(): Promise<unknown>
   /** Called each time a node starts. */
-  started?(node: Node): void
+  started?(node: NodeHost): void
   /** Its actions. Virtual time stands still until one is done. */
   abstract readonly plays: Plays
   /** The results so far. The timeline shows the first one of each key. */
@@ -60,7 +60,7 @@ export abstract class Player<Stage extends SimStage = SimStage> {
   }
 
   /** Keeps the player busy until a program has ended, or its node. */
-  protected waitFor(node: Node, program: Promise<unknown>): void {
+  protected waitFor(node: NodeHost, program: Promise<unknown>): void {
     const ended = (): void => void this.programs--
     this.programs++
     Promise.race([program, runtimeEnd(node)]).then(ended, ended)
@@ -95,7 +95,7 @@ export function markProgram(lab: RunningNodes, node: string, text: string, key?:
 
 export interface SimProgram {
   readonly isOver: boolean
-  live(node: Node): Promise<void>
+  live(node: NodeHost): Promise<void>
 }
 
 /** Runs a program until `isOver` is set, and starts it again whenever its node restarts. */
@@ -112,5 +112,5 @@ export async function runSimProgram(
   }
 }
 
-export const runtimeEnd = ({ runtime }: Pick<Node, 'runtime'>): Promise<void> =>
+export const runtimeEnd = ({ runtime }: Pick<NodeHost, 'runtime'>): Promise<void> =>
   new Promise(resolve => void runtime.ends.add(resolve))

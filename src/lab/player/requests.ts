@@ -1,5 +1,5 @@
 /** The repeated requests between the nodes of a simulated lab, as players see them. */
-import type { Node } from '../../node/node.ts'
+import type { NodeHost } from '../../node/node-host.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { LabFlow } from './flow-names.ts'
@@ -39,7 +39,11 @@ export interface Requester {
    * @param onLate - takes the time of an answer that comes after the timeout, in ms
    * @returns `overdue` if that may still happen
    */
-  ask(node: Node, sequence: number, onLate: (ms: number) => void): Promise<'answered' | 'overdue' | 'failed'>
+  ask(
+    node: NodeHost,
+    sequence: number,
+    onLate: (ms: number) => void,
+  ): Promise<'answered' | 'overdue' | 'failed'>
   close?(): void
 }
 

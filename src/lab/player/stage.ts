@@ -1,7 +1,7 @@
 /** The view that players and events have of a lab in one process. */
 
 import type { Features } from '../../node/features.ts'
-import type { Node } from '../../node/node.ts'
+import type { NodeHost } from '../../node/node-host.ts'
 import type { Random } from '../../stack/base/prng.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { FlowNames } from './flow-names.ts'
@@ -12,7 +12,7 @@ export interface RunningNodes {
   /** Names of the running nodes. */
   readonly names: readonly string[]
   /** @throws StackError `ERR_NOT_FOUND` */
-  node(name: string): Node
+  node(name: string): NodeHost
 }
 
 /** The seed, the clock and the totals of a simulation. Times are in ms since its start. */

@@ -1,6 +1,6 @@
 /** Measures the links of a simulated lab while its workloads run. */
 
-import type { Node } from '../../node/node.ts'
+import type { NodeHost } from '../../node/node-host.ts'
 import { UseMeters } from '../../stack/module/impair/use-meters.ts'
 import { linkReports, type ProcessUse } from '../flows/link-sums.ts'
 import { MeasuredPeriod } from '../flows/measured-period.ts'
@@ -17,12 +17,12 @@ export class LabLinks extends Player {
     read: () => [...this.meters].map(([process, meters]) => ({ process, uses: meters.read() })),
   })
   /** The latest stack of each node, also if it has ended. */
-  private readonly stacks = new Map<string, Node['runtime']>()
+  private readonly stacks = new Map<string, NodeHost['runtime']>()
   private readonly meters = new Map<string, UseMeters>()
   /** Null until a workload starts. */
   private fromUs: number | null = null
 
-  override started({ name, runtime }: Node): void {
+  override started({ name, runtime }: NodeHost): void {
     this.stacks.set(name, runtime)
     if (this.meters.has(name)) this.meters.get(name)!.follow(runtime)
     else if (this.fromUs !== null) this.measure(name, this.fromUs)

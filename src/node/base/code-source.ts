@@ -1,11 +1,8 @@
 /** The source of users' code, if it is not Node's own `import`. A node with `modules.trusted` gets all of it from a feature. */
 
-import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
-import type { Features } from '../features.ts'
-import { hooksOf } from '../features.ts'
 import type { FileLocator, SignedFiles, VerifiedModule } from './verified-code.ts'
 
 /** The part of a node file's `modules` that concerns signatures. */
@@ -51,22 +48,4 @@ export interface CodeVerifier {
   readKeyWord(given: string, directory: string): string
   /** Opens the loader of signed code. `node` is null for a trial before the start. @throws StackError */
   openGate(config: SigningConfig, directory: string, node: GatedNode | null): Promise<CodeGate>
-}
-
-export interface SigningHooks {
-  /** Only one feature may have it. */
-  readonly verifier?: CodeVerifier
-}
-
-export const codeVerifier = (features: Features): CodeVerifier | undefined =>
-  hooksOf<SigningHooks>(features).find(({ verifier }) => verifier !== undefined)?.verifier
-
-export const CANNOT_VERIFY =
-  'this build of Putnext cannot verify signatures, so it runs no node with modules.trusted'
-
-/** @throws StackError `ERR_NOT_SUPPORTED` if no feature verifies signatures: code must then not run unsigned */
-export function signatures(features: Features): CodeVerifier {
-  const found = codeVerifier(features)
-  if (found === undefined) throw new StackError('ERR_NOT_SUPPORTED', CANNOT_VERIFY)
-  return found
 }

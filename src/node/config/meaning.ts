@@ -2,10 +2,9 @@
 
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
-import { CANNOT_VERIFY, codeVerifier } from '../base/code-source.ts'
 import type { Features } from '../features.ts'
 import { hooksOf } from '../features.ts'
-import { isProtected } from '../services/hooks.ts'
+import { CANNOT_VERIFY, isProtected, securityOf } from '../security.ts'
 import { markDefaultMtus } from './link-mtu.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
 import { checkOwnLinks, upperOf } from './own-link.ts'
@@ -62,7 +61,7 @@ export function contradictions(features: Features, config: NodeConfig): Contradi
   checkProcessors(features, config, reportError)
   checkReplaced(config, reportError)
   for (const feature of hooksOf<ConfigHooks>(features)) feature.check?.(config, reportError, features)
-  if (config.signing !== undefined && codeVerifier(features) === undefined)
+  if (config.signing !== undefined && securityOf(features) === undefined)
     reportError(['modules', 'trusted'], CANNOT_VERIFY)
   return found.concat(
     switchLinks(features, config),

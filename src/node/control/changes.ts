@@ -8,7 +8,6 @@ import type { ConnectionChoice } from '../../stack/base/address/connection-choic
 import { refuseLoneKeysIn } from '../config/impair-entries.ts'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
-import { hooksOf } from '../features.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'
 import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
@@ -24,8 +23,9 @@ import {
   type PlumbingRequest,
   plumbingRequest,
 } from '../plumbing/requests.ts'
+import { securityOf } from '../security.ts'
 import type { ControlContext } from './context.ts'
-import type { ControlHooks, RouteHandler } from './control-hooks.ts'
+import type { RouteHandler } from './control-hooks.ts'
 import { changePlumbing, impairLink } from './plumbing.ts'
 import {
   type ConfigRequest,
@@ -83,7 +83,7 @@ export const POSTS = {
     run: async context => (await import('./filter.ts')).postFilterTrace(context),
   },
   '/config': { schema: configRequest, run: postConfig },
-} satisfies Record<string, RouteHandler>
+} satisfies Record<string, RouteHandler<ControlContext>>
 
 export type PostedPath = keyof typeof POSTS
 
@@ -103,8 +103,7 @@ async function postReset({ node, body }: ControlContext): Promise<unknown> {
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   const { path } = await node.openPrograms((body as ProgramsRequest).path)
   const several = node.processors && { processors: node.processors.count }
-  const facts = hooksOf<ControlHooks>(node.features).map(feature => feature.programFacts?.(node.config))
-  return Object.assign({ path, ...several }, ...facts)
+  return { path, ...several, ...securityOf(node.features)?.programFacts(node.config) }
 }
 
 async function postConfig({ node, body, gate }: ControlContext): Promise<unknown> {

@@ -1,7 +1,8 @@
-import type { Server, ServerResponse } from 'node:http'
+import type { Server } from 'node:http'
 import type { NodeConfig } from '../config/schema.ts'
 import type { Node } from '../node.ts'
 import type { Captures } from '../plumbing/captures.ts'
+import type { RouteContext } from './control-hooks.ts'
 
 /** Stands in front of the control port of a node that shares its process. */
 export interface ControlGate {
@@ -13,18 +14,12 @@ export interface ControlGate {
   checkConfig(file: unknown): Promise<NodeConfig>
 }
 
-/** The context passed to a route of the control port. @sealed */
-export interface ControlContext {
+/** The context of the core's own routes, which may change the node. @sealed */
+export interface ControlContext extends RouteContext {
   readonly node: Node
   readonly captures: Captures
   /** Counters of the control port itself. */
   readonly counters: Readonly<Record<string, number>>
-  readonly url: URL
-  /** The request body, validated against the route's schema. Undefined if the route has none. */
-  readonly body: unknown
-  readonly response: ServerResponse
-  /** Aborted when the client disconnects or the port closes. */
-  readonly signal: AbortSignal
   readonly shutdown: () => void
   readonly gate?: ControlGate | undefined
 }

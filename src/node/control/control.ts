@@ -20,7 +20,7 @@ import type { Node } from '../node.ts'
 import { Captures } from '../plumbing/captures.ts'
 import { UPGRADES } from './changes.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './connections.ts'
-import type { ControlGate } from './context.ts'
+import type { ControlContext, ControlGate } from './context.ts'
 import type { ControlHooks, ControlRoute } from './control-hooks.ts'
 import { controlRoutes } from './routes.ts'
 
@@ -270,7 +270,12 @@ function urlOf(request: IncomingMessage): URL {
 }
 
 /** Finds the route for a request. An unknown path or method throws an error that has its own HTTP status. */
-function findRoute(features: Features, method: string, path: string, response: ServerResponse): ControlRoute {
+function findRoute(
+  features: Features,
+  method: string,
+  path: string,
+  response: ServerResponse,
+): ControlRoute<ControlContext> {
   const here = controlRoutes(features).filter(route => route.path === path)
   const found = here.find(route => route.method === method)
   if (found !== undefined) return found

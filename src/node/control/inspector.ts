@@ -58,4 +58,4 @@ async function openInspector({ node, body }: ControlContext): Promise<{ pid: num
   return { pid: process.pid }
 }
 
-export const postInspector: RouteHandler = { schema: inspectorRequest, run: openInspector }
+export const postInspector: RouteHandler<ControlContext> = { schema: inspectorRequest, run: openInspector }

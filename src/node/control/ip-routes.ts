@@ -1,7 +1,9 @@
 /** `POST /routes` of the control port: changes the routing table of IP. */
+
 import * as v from 'valibot'
 import { routeSchema } from '../config/schema.ts'
 import { compareStackRoutes, replaceRoutes, restoreRoutes } from '../links/route-changes.ts'
+import type { ControlContext } from './context.ts'
 import type { RouteHandler } from './control-hooks.ts'
 
 const request = v.variant('op', [
@@ -17,7 +19,7 @@ const request = v.variant('op', [
   v.strictObject({ op: v.literal('compare'), routes: v.optional(v.array(routeSchema)) }),
 ])
 
-export const postRoutes: RouteHandler = {
+export const postRoutes: RouteHandler<ControlContext> = {
   schema: request,
   async run({ node, body }) {
     const change = body as v.InferOutput<typeof request>

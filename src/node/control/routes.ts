@@ -13,14 +13,14 @@ import { POSTS, type PostedPath } from './changes.ts'
 import type { ControlContext } from './context.ts'
 import type { ControlHooks, ControlRoute } from './control-hooks.ts'
 
-const posted = (path: PostedPath, summary: string): ControlRoute => ({
+const posted = (path: PostedPath, summary: string): ControlRoute<ControlContext> => ({
   method: 'POST',
   path,
   summary,
   ...POSTS[path],
 })
 
-const OWN_ROUTES: readonly ControlRoute[] = [
+const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
   {
     method: 'GET',
     path: '/',

@@ -5,7 +5,7 @@ import type { Counters } from '../../stack/base/counters.ts'
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import type { AnyModule, FaultPolicy } from '../../stack/streams/module.ts'
 import type { Node } from '../node.ts'
-import type { MockIssuer } from './mocks/mock-root.ts'
+import type { MockIssuer } from '../security.ts'
 import type { HostsAliases } from './names/guest-hosts.ts'
 import type { OutsideNode } from './relay/through-node.ts'
 

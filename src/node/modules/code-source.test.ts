@@ -4,20 +4,20 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { checkNodeConfig, Node } from '../../entry/node.ts'
-import { CANNOT_VERIFY } from '../base/code-source.ts'
 import { nodeHooks } from '../node-feature.ts'
+import { CANNOT_VERIFY } from '../security.ts'
 import { checkModules } from './check-modules.ts'
 
 describe('a build without a feature that verifies signatures', () => {
   const trusted = [`RW${'A'.repeat(54)}`]
 
   beforeEach(() => {
-    const feature = nodeHooks(FEATURES).find(({ verifier }) => verifier !== undefined) ?? {
-      verifier: undefined,
+    const feature = nodeHooks(FEATURES).find(({ security }) => security !== undefined) ?? {
+      security: undefined,
     }
-    const { verifier } = feature
-    Object.assign(feature, { verifier: undefined })
-    onTestFinished(() => void Object.assign(feature, { verifier }))
+    const { security } = feature
+    Object.assign(feature, { security: undefined })
+    onTestFinished(() => void Object.assign(feature, { security }))
   })
 
   it('refuses a file with modules.trusted', () => {

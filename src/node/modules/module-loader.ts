@@ -15,14 +15,9 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import { checkedControl } from '../../stack/transport/congestion/define.ts'
-import {
-  type CodeGate,
-  type CodeSource,
-  type PreparedImport,
-  type SigningConfig,
-  signatures,
-} from '../base/code-source.ts'
+import type { CodeGate, CodeSource, PreparedImport, SigningConfig } from '../base/code-source.ts'
 import type { Features } from '../features.ts'
+import { signatures } from '../security.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { atTopLevel } from './code-owner.ts'
 import { type FileRun, fileRuns, filesOf, importedFiles } from './error-origin.ts'

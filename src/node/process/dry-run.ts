@@ -4,14 +4,9 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { checkFilter } from '../config/filter.ts'
 import type { Features } from '../features.ts'
-import { hooksOf } from '../features.ts'
 import { checkCongestion, checkModules } from '../modules/check-modules.ts'
 import { checkProtocolNames } from '../modules/check-replacements.ts'
-
-export interface DryRunHooks {
-  /** Returns its warnings about a file that has no mistakes. */
-  warnings?(config: NodeConfig): readonly string[]
-}
+import { securityOf } from '../security.ts'
 
 /**
  * Reads the filter, the modules and the WireGuard files. `checkOwnServices` covers the user's services.
@@ -38,7 +33,7 @@ export async function checkNodeFiles(
   )
   const [unknown] = await checkCongestion(features, config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
-  const warnings = hooksOf<DryRunHooks>(features).flatMap(feature => feature.warnings?.(config) ?? [])
+  const warnings = [...(securityOf(features)?.warnings(config) ?? [])]
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('../links/wireguard-link.ts')

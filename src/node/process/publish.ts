@@ -11,7 +11,7 @@ import { connect } from '../../stack/socket/net/net.ts'
 import { relay } from '../../stack/socket/relay.ts'
 import { configured } from '../config/services.ts'
 import { ownAddress } from '../network/live-addresses.ts'
-import type { Node } from '../node.ts'
+import type { NodeHost } from '../node-host.ts'
 import { listHostPort } from '../status/port-access.ts'
 import { relayDatagrams } from './datagram-relay.ts'
 import { type Entrance, entranceOfProcess } from './entrance.ts'
@@ -35,7 +35,7 @@ export interface InheritedPort {
   readonly udp?: SocketType | undefined
 }
 
-export function publish(node: Node, { fd, to, lookup, udp }: InheritedPort): { close(): unknown } {
+export function publish(node: NodeHost, { fd, to, lookup, udp }: InheritedPort): { close(): unknown } {
   if (udp !== undefined) {
     const socket = createSocket(udp).bind({ fd })
     forwardDatagrams(socket, () => node, to)
@@ -48,7 +48,7 @@ export function publish(node: Node, { fd, to, lookup, udp }: InheritedPort): { c
 }
 
 /** Adds a published port to the node's status. @returns a function that removes it */
-export const listPublished = ({ runtime }: Node, { address, port }: AddressInfo): (() => void) =>
+export const listPublished = ({ runtime }: NodeHost, { address, port }: AddressInfo): (() => void) =>
   listHostPort(runtime, 'published', address, port)
 
 /**
@@ -58,7 +58,7 @@ export const listPublished = ({ runtime }: Node, { address, port }: AddressInfo)
  */
 export function forwardConnections(
   server: Server,
-  target: () => Node | null,
+  target: () => NodeHost | null,
   port: number,
   lookup?: number,
   entrance?: Entrance,
@@ -76,7 +76,7 @@ export function forwardConnections(
  */
 export const forwardDatagrams = (
   socket: DatagramSocket,
-  target: () => Node | null,
+  target: () => NodeHost | null,
   port: number,
   entrance = entranceOfProcess(port),
 ): (() => void) =>
@@ -98,7 +98,7 @@ export const strangerAt = (socket: Socket, lookup?: number): string | undefined 
 /** @param stranger - from {@link strangerAt} */
 export function forwardConnection(
   socket: Socket,
-  node: Node | null,
+  node: NodeHost | null,
   port: number,
   stranger: string | undefined,
   entrance = entranceOfProcess(port),
@@ -121,7 +121,7 @@ export function forwardConnection(
 }
 
 /** Calls from a privileged port, as the client did, because NFS believes no others. */
-async function forwardPrivileged(socket: Duplex, node: Node, port: number): Promise<void> {
+async function forwardPrivileged(socket: Duplex, node: NodeHost, port: number): Promise<void> {
   socket.on('error', () => {})
   for (let tried = 0; tried < LOW_PORTS_TRIED; tried++)
     try {
@@ -136,7 +136,7 @@ async function forwardPrivileged(socket: Duplex, node: Node, port: number): Prom
 }
 
 /** The address to forward a port to: a service's own, or else the node's, which also reaches wildcard listeners. */
-export function publishedHost(node: Pick<Node, 'config' | 'features' | 'network'>, port: number): string {
+export function publishedHost(node: Pick<NodeHost, 'config' | 'features' | 'network'>, port: number): string {
   const [address] = configured(node.features, node.config.services).flatMap(
     ({ info, options }) => info.addressFor?.(options, port) ?? [],
   )

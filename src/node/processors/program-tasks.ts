@@ -8,6 +8,7 @@ import type { NodeConfig } from '../config/config.ts'
 import type { Features } from '../features.ts'
 import { hooksOf } from '../features.ts'
 import type { RunningServices, ServicesHealth } from '../running/running-services.ts'
+import { securityOf } from '../security.ts'
 import { type Processors, processorTask } from '../tasks/tasks.ts'
 import { exitAsProcess } from './as-process.ts'
 import { PortTable } from './port-table.ts'
@@ -26,10 +27,6 @@ export interface ProgramNode {
 export interface ProcessorHooks {
   /** Registers its handlers of tasks on each processor but the first, before that one has links. */
   joinProcessor?(node: ProgramNode): void
-  /** Runs on the first processor, each time before it gives the others their services. */
-  shareCredentials?(node: ProgramNode): void
-  /** Runs on each other processor, when it has the first one's configuration and before its services change. */
-  followCredentials?(node: ProgramNode): Promise<void>
 }
 
 /** Time between two looks at the health of the services of a node that counts its calls, in ms. */
@@ -57,12 +54,11 @@ export function servePrograms(node: ProgramNode): void {
   const processors = node.processors!
   services.keys = []
   processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
-  const hooks = hooksOf<ProcessorHooks>(node.features)
-  for (const feature of hooks) feature.joinProcessor?.(node)
+  for (const feature of hooksOf<ProcessorHooks>(node.features)) feature.joinProcessor?.(node)
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
   processors.handle(RUN_SERVICES, async ({ keys, config }) => {
     node.config = config
-    for (const feature of hooks) if (feature.followCredentials) await feature.followCredentials(node)
+    await securityOf(node.features)?.followCredentials(node)
     services.keys = keys
     await services.change()
     return healthOf(node)

@@ -3,9 +3,9 @@
 import { unlessAborted } from '../../stack/base/abort.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
-import { hooksOf } from '../features.ts'
 import { mounted } from '../modules/module-path.ts'
 import type { ServiceSpread, ServicesHealth, SpreadService } from '../running/running-services.ts'
+import { securityOf } from '../security.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import { makePortMemory, PortTable } from './port-table.ts'
@@ -13,7 +13,6 @@ import {
   END_PROCESS,
   FIND_NAME,
   KEEP_SERVICES,
-  type ProcessorHooks,
   type ProgramNode,
   REPORT_HEALTH,
   RUN_SERVICES,
@@ -59,7 +58,7 @@ class OtherServices implements ServiceSpread {
     signal?.throwIfAborted()
     const { processors } = this
     const { config } = this.node
-    for (const feature of hooksOf<ProcessorHooks>(this.node.features)) feature.shareCredentials?.(this.node)
+    securityOf(this.node.features)?.shareCredentials(this.node)
     const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
     const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
       const index = i + 1

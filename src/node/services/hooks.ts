@@ -1,16 +1,12 @@
 /** The hooks with which a feature declares its services, and the side effects of its options. */
 
-import type { Features } from '../features.ts'
-import { hooksOf } from '../features.ts'
-import type { NodeOutline, ServiceInfo } from './declaration.ts'
+import type { ServiceInfo } from './declaration.ts'
 
 export interface DeclarationHooks {
   /** Its services by their keys under `services`, in start order. */
   readonly services?: Readonly<Record<string, ServiceInfo>>
   /** Side effects and secrets of its keys, and of its services' options. */
   readonly effects?: OptionEffects
-  /** Returns true if it makes the node's services speak TLS, so that their `underTrust` applies. */
-  protects?(config: NodeOutline): boolean
 }
 
 /**
@@ -37,6 +33,3 @@ export interface OptionEffects {
   /** Options that choose that store, or who may put work into it. */
   readonly choosesWork?: readonly string[]
 }
-
-export const isProtected = (features: Features, config: NodeOutline): boolean =>
-  hooksOf<DeclarationHooks>(features).some(feature => feature.protects?.(config))

@@ -1,7 +1,8 @@
 /** Programs on the nodes of a simulated lab, which call a group until they are asked to stop. */
+
 import { isDeepStrictEqual } from 'node:util'
 import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
-import type { Node } from '../../../node/node.ts'
+import type { NodeHost } from '../../../node/node-host.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
@@ -58,7 +59,7 @@ export class CheckCallers {
   }
 
   /** Call it each time a node starts. The programs end with the node. */
-  begin(node: Node): void {
+  begin(node: NodeHost): void {
     const { ledgered, upgrades } = this.options
     const [first, extended, last] = ledgered.releases
     const clients = (upgrades ? [extended, extended, last] : [first, first, first]).map(one =>
@@ -102,7 +103,7 @@ export class CheckCallers {
     return closing as Closing
   }
 
-  private async connect(node: Node, machine: StateMachine): Promise<Client> {
+  private async connect(node: NodeHost, machine: StateMachine): Promise<Client> {
     const { members } = this.options
     for (;;)
       try {
@@ -112,7 +113,7 @@ export class CheckCallers {
       }
   }
 
-  private async run(node: Node, connected: Promise<Client>, pauseMsMax: number): Promise<void> {
+  private async run(node: NodeHost, connected: Promise<Client>, pauseMsMax: number): Promise<void> {
     const { random } = this.options
     const client = await connected
     while (!this.isOver) {
@@ -126,7 +127,7 @@ export class CheckCallers {
   }
 
   /** Waits for changes of the answers to queries. An answer has its place in the ledger, so each command changes it. */
-  private async wait(node: Node, connected: Promise<Client>): Promise<void> {
+  private async wait(node: NodeHost, connected: Promise<Client>): Promise<void> {
     const { versions, ledgered } = this.options
     const client = await connected
     for (; !this.isOver; await delay(node.runtime, WAIT_PAUSE_MS)) {

@@ -1,7 +1,7 @@
 /** The members of a simulated group: it starts them with their nodes, restarts them, and changes who belongs to the group. */
 
 import { chance, pick } from '../../../lab/sim/fault-kinds.ts'
-import type { Node } from '../../../node/node.ts'
+import type { NodeHost } from '../../../node/node-host.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import type { Survivor } from '../../campaign/recovery.ts'
@@ -46,7 +46,7 @@ export class SimulatedMembers {
   }
 
   /** Call it each time a node starts. */
-  async begin(node: Node): Promise<void> {
+  async begin(node: NodeHost): Promise<void> {
     const { name, runtime } = node
     const members = name === NEWCOMER ? undefined : FOUNDERS.map(this.addressOf)
     while (!this.isClosed) {
@@ -81,7 +81,7 @@ export class SimulatedMembers {
   }
 
   /** Adds the newcomer at some time within `ms`, and then mostly removes a founder. */
-  change(operator: Node, random: Random, ms: number): void {
+  change(operator: NodeHost, random: Random, ms: number): void {
     this.removed = chance(random, 0.75) ? pick(random, FOUNDERS) : null
     const { removed, addressOf } = this
     this.changed = delay(operator.runtime, random.below(ms)).then(async () => {
@@ -99,7 +99,7 @@ export class SimulatedMembers {
 
   /** Tries a change until it is done. */
   private async insist(
-    operator: Node,
+    operator: NodeHost,
     change: (group: Group, members: readonly MemberTold[]) => Promise<void>,
   ): Promise<void> {
     const endpoints = MEMBERS.map(name => ({ address: this.addressOf(name), port: STATE_MACHINE_PORT }))

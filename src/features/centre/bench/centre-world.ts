@@ -2,7 +2,7 @@
 
 import type { World } from '../../../lab/sim/world.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
-import type { Node } from '../../../node/node.ts'
+import type { ProductNode } from '../../shared/product-types.ts'
 
 /** Links below one router. A node has at most 64. */
 const FAN = 60
@@ -32,7 +32,7 @@ const regionAddress = (region: number, end: number): string => `10.0.${1 + regio
 
 export const nodeName = (node: number): string => `n${node + 1}`
 
-function start(world: World, name: string, size: string, more: object): Promise<Node> {
+function start(world: World, name: string, size: string, more: object): Promise<ProductNode> {
   return world.start(
     checkNodeConfig(world.features, {
       version: 1,
@@ -46,7 +46,7 @@ function start(world: World, name: string, size: string, more: object): Promise<
 }
 
 /** Starts the centre with its store, and the routers for so many nodes. @returns the router next to the centre */
-export async function startBackbone(world: World, nodes: number): Promise<Node> {
+export async function startBackbone(world: World, nodes: number): Promise<ProductNode> {
   const edges = Math.ceil(nodes / FAN)
   const regions = below(0, Math.ceil(edges / FAN))
   const router = (name: string, size: string, links: object[], routes: object[]) =>
@@ -80,7 +80,7 @@ export async function startBackbone(world: World, nodes: number): Promise<Node> 
   return core
 }
 
-export const startManagedNode = (world: World, node: number): Promise<Node> =>
+export const startManagedNode = (world: World, node: number): Promise<ProductNode> =>
   start(world, nodeName(node), '1MiB', {
     links: [link('eth0', nodeName(node), nodeAddress(node, 2), NODE_LINK)],
     routes: [{ to: 'default', via: nodeAddress(node, 1) }],

@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { constants } from 'node:os'
 import { dirname } from 'node:path'
 import { KEEPER_VARIABLE } from '../../../node/base/keeper-variable.ts'
-import type { Node } from '../../../node/node.ts'
+import type { NodeHost } from '../../../node/node-host.ts'
 import {
   type IncarnationOutcome,
   type IncarnationProcess,
@@ -30,7 +30,7 @@ class SupervisedChild {
   /** The node's own file. */
   text = ''
   private readonly stop = new AbortController()
-  private node: Node | null = null
+  private node: NodeHost | null = null
   private connections = 0
   private published: readonly AddressInfo[] = []
   private crashes: readonly Crash[] | undefined

@@ -3,7 +3,7 @@
 import { RpcClient } from '../../../distributed/rpc/client/client.ts'
 import { Player, type Plays } from '../../../lab/player/player.ts'
 import { type LabEvent, nodeOf } from '../../../lab/topology/topology.ts'
-import type { Node } from '../../../node/node.ts'
+import type { NodeHost } from '../../../node/node-host.ts'
 import { readWord } from '../../../stack/base/text/json.ts'
 import { sendCommand } from '../service/client/command.ts'
 import type { ChangeAnswer } from '../service/config/part.ts'
@@ -25,7 +25,7 @@ export class LabOperator extends Player {
     )
   }
 
-  private async send(node: Node, centre: string, request: object): Promise<ChangeAnswer> {
+  private async send(node: NodeHost, centre: string, request: object): Promise<ChangeAnswer> {
     const address = this.addressOf(centre)
     const { centre: options } = nodeOf(this.lab.topology, centre).services
     const port = (typeof options === 'object' && Number(options['port'])) || CENTRE_PORT
@@ -37,7 +37,7 @@ export class LabOperator extends Player {
     }
   }
 
-  private announce({ name, runtime }: Node, key: string, text: string): void {
+  private announce({ name, runtime }: NodeHost, key: string, text: string): void {
     runtime.watcher?.mark({ kind: 'service', key, text })
     this.say(`${name} ${text}`)
   }

@@ -8,7 +8,7 @@ import type { ProductConfig } from '../../shared/product-types.ts'
 import type { NodeFile } from '../service/protocol/messages.ts'
 import type { FollowerStatus } from './follower-status.ts'
 
-/** The members of `Node` that a follower uses. */
+/** The members of a node that its follower uses. */
 export interface ManagedNode extends ChangingNode, SocketHost {
   config: ProductConfig
   readonly features: Features

@@ -4,24 +4,23 @@
  * not.
  */
 import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/lab-feature.ts'
-import type { CloseReport } from '../../../node/node.ts'
+import type { CloseReport, Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
-import type { ProductNode } from '../../shared/product-types.ts'
 import type { DiskImages } from './disk-images.ts'
 import type { ManagedOptions } from './image.ts'
 import { incarnationOf, NodeSupervisor, type NodeSupervisorOptions, type RunControl } from './keeper.ts'
 
 export class SupervisedNode implements Supervisor {
   /** Null between two lives. */
-  node: ProductNode | null = null
+  node: Node | null = null
   /** The first life that starts. */
-  readonly first: Promise<ProductNode>
+  readonly first: Promise<Node>
   /** Resolves when no life is in the middle of its start. */
   private starting: Promise<unknown> = Promise.resolve()
   private readonly context: SupervisorContext
   private readonly ending = new AbortController()
   private readonly done: Promise<void>
-  private onFirst: (node: ProductNode) => void = () => {}
+  private onFirst: (node: Node) => void = () => {}
   /** Ends the current life at once. */
   private endAbruptly: (reason: Error) => Promise<void> = async () => {}
 
@@ -37,7 +36,7 @@ export class SupervisedNode implements Supervisor {
 
   private async live(images: DiskImages, control: RunControl): Promise<void> {
     const { context } = this
-    const begin = async (): Promise<ProductNode> => {
+    const begin = async (): Promise<Node> => {
       const { config, keeper } = await incarnationOf(context.features, context.config, images, control)
       const options: ManagedOptions = { keeper, events: context.events, signal: control.stop }
       return context.start(config, options)

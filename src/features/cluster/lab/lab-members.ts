@@ -5,7 +5,7 @@
 
 import type { Piece } from '../../../distributed/cluster/piece.ts'
 import { Player, type Plays } from '../../../lab/player/player.ts'
-import type { Node } from '../../../node/node.ts'
+import type { NodeHost } from '../../../node/node-host.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import { memberOf } from '../node-member.ts'
 
@@ -32,7 +32,7 @@ export class LabMembers extends Player {
 
   /** Runs a node's program, which dies and restarts with the node. */
   private async run(name: string, pieces: readonly string[]): Promise<void> {
-    let before: Node | null = null
+    let before: NodeHost | null = null
     for (; !this.isOver; await this.world.delay(POLL_MS)) {
       const node = this.lab.names.includes(name) ? this.lab.node(name) : null
       if (node === null || node === before) continue

@@ -6,7 +6,7 @@ import {
   stepText,
 } from '../../../distributed/lecture/election/step-reports.ts'
 import { Player, type Plays } from '../../../lab/player/player.ts'
-import type { Node } from '../../../node/node.ts'
+import type { NodeHost } from '../../../node/node-host.ts'
 import { electionOf } from '../node-election.ts'
 
 export interface ElectionStep extends StepDocument {
@@ -24,7 +24,7 @@ export class LabElections extends Player {
   readonly plays: Plays = { elect: ({ targets }) => this.begin(this.lab.node(targets[0]!)) }
   private readonly steps: ElectionStep[] = []
 
-  override started(node: Node): void {
+  override started(node: NodeHost): void {
     const election = electionOf(node)
     election?.watch(step => {
       const seconds = Math.round(this.world.nowMs * 1_000) / 1e6
@@ -33,7 +33,7 @@ export class LabElections extends Player {
     })
   }
 
-  private begin(node: Node): void {
+  private begin(node: NodeHost): void {
     const election = electionOf(node)
     if (election === null) this.stage.say(`${node.name} is not a member of elections`)
     // A disk error is already reported in the node's log.

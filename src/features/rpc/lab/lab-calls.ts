@@ -6,14 +6,14 @@ import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../distributed/rpc/rpcbind/
 import { Player, type Plays } from '../../../lab/player/player.ts'
 import type { Requester } from '../../../lab/player/requests.ts'
 import type { SimStage } from '../../../lab/player/stage.ts'
-import type { Node } from '../../../node/node.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
 
 const NULL_CALL = { ...nullProcedure(RPCBIND_PROGRAM, 4), name: 'RPCBPROC_NULL' }
 
 function caller(address: string, timeoutMs: number): Requester {
   let client: RpcClient | null = null
   /** The node on which the client was created. A restarted node needs a new client. */
-  let clientOf: Node | null = null
+  let clientOf: SocketHost | null = null
   return {
     async ask(node) {
       if (clientOf !== node) {

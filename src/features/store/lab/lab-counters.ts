@@ -15,8 +15,8 @@ import {
   type SimProgram,
   type SimProgramContext,
 } from '../../../lab/player/player.ts'
-import type { Node } from '../../../node/node.ts'
 import { delay } from '../../../stack/base/delay.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
 
 const KEY = 'count'
 
@@ -29,11 +29,11 @@ interface CounterStrategy {
 /** A replicated store, whose leader answers. */
 class OneStore implements CounterStrategy {
   private static readonly TIMEOUT_MS = 2_000
-  private readonly node: Node
+  private readonly node: SocketHost
   private readonly addresses: readonly string[]
   private store: StoreClient | null = null
 
-  constructor(node: Node, addresses: readonly string[]) {
+  constructor(node: SocketHost, addresses: readonly string[]) {
     this.node = node
     this.addresses = addresses
   }
@@ -53,10 +53,10 @@ class OneStore implements CounterStrategy {
 /** One store per node, with the number copied between them, as in systems that treat an unresponsive node as dead. */
 class CopiedStores implements CounterStrategy {
   private static readonly TIMEOUT_MS = 300
-  private readonly node: Node
+  private readonly node: SocketHost
   private readonly addresses: readonly string[]
 
-  constructor(node: Node, addresses: readonly string[]) {
+  constructor(node: SocketHost, addresses: readonly string[]) {
     this.node = node
     this.addresses = addresses
   }
@@ -121,7 +121,7 @@ export class Counter implements SimProgram {
     return runSimProgram(this.context, this)
   }
 
-  async live(node: Node): Promise<void> {
+  async live(node: SocketHost): Promise<void> {
     const { addresses, isShared, everyMs } = this.context
     const strategy = isShared ? new OneStore(node, addresses) : new CopiedStores(node, addresses)
     this.strategy = strategy

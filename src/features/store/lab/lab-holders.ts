@@ -12,8 +12,8 @@ import {
   type SimProgram,
   type SimProgramContext,
 } from '../../../lab/player/player.ts'
-import type { Node } from '../../../node/node.ts'
 import { delay } from '../../../stack/base/delay.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
 
 /** Name of the resource that the programs take turns using. */
 const NAME = 'printer'
@@ -47,7 +47,7 @@ export class LeaseHolder implements SimProgram {
     return runSimProgram(this.context, this)
   }
 
-  async live(node: Node): Promise<void> {
+  async live(node: SocketHost): Promise<void> {
     const { address, lab, from, log } = this.context
     this.store = null
     while (!this.isOver)
@@ -69,7 +69,7 @@ export class LeaseHolder implements SimProgram {
       }
   }
 
-  private async turn(node: Node, store: StoreClient): Promise<void> {
+  private async turn(node: SocketHost, store: StoreClient): Promise<void> {
     const { from, log } = this.context
     await new Leases(store, node.runtime).hold(NAME, async lease => {
       log(`${from} has the ${NAME}: number ${lease.number}`)
@@ -91,7 +91,7 @@ export class LeaseHolder implements SimProgram {
     })
   }
 
-  private async lead(node: Node, store: StoreClient): Promise<void> {
+  private async lead(node: SocketHost, store: StoreClient): Promise<void> {
     const { from, log } = this.context
     const serve = async ({ signal, holder }: Lease): Promise<void> => {
       log(`${from} is the master`)

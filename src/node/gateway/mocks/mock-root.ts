@@ -5,19 +5,8 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import type { Features } from '../../features.ts'
-import { hooksOf } from '../../features.ts'
+import { type MockIssuer, securityOf } from '../../security.ts'
 import { certificatesIn, filesOfPip, filesToCover, rootsAt, SYSTEM_FILES } from './known-roots.ts'
-
-/** All texts are PEM. The root's key exists only in memory. */
-export interface MockIssuer {
-  readonly certificate: string
-  issue(nameOrAddress: string): { readonly key: string; readonly chain: string }
-}
-
-export interface GatewayHooks {
-  /** Makes the certificate authority for the mocks. Only one feature may have it. */
-  makeMockIssuer?(): Promise<MockIssuer>
-}
 
 export interface MockRoot extends MockIssuer {
   /** Temporary folder with the files that the variables name. */
@@ -57,9 +46,7 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
 
 /** @returns null if no feature makes certificates */
 export async function openMockRoot(features: Features): Promise<MockRoot | null> {
-  const issuer = await hooksOf<GatewayHooks>(features)
-    .find(feature => feature.makeMockIssuer)
-    ?.makeMockIssuer?.()
+  const issuer = await securityOf(features)?.makeMockIssuer()
   if (issuer === undefined) return null
   const withOwn = (roots: readonly string[]): string => [...new Set(roots), issuer.certificate].join('\n')
   const systemFile = SYSTEM_FILES.find(existsSync)

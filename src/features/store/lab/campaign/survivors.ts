@@ -5,7 +5,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { Leases } from '../../../../distributed/store/lease/index.ts'
 import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
-import type { Node } from '../../../../node/node.ts'
+import type { NodeHost } from '../../../../node/node-host.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { store as storeService } from '../../service/store/declaration.ts'
 import type { NodeClients } from './clients.ts'
@@ -59,7 +59,7 @@ export class StandingWatch implements Survivor {
  * Call it when the node has started, since its watches begin now.
  * @param ttlMs - of a lease, which must be long enough for the settled world
  */
-export function survivorsOn(node: Node, { stores, ended }: NodeClients, ttlMs: number): Survivor[] {
+export function survivorsOn(node: NodeHost, { stores, ended }: NodeClients, ttlMs: number): Survivor[] {
   const { name, runtime } = node
   const ofStores = [...stores].flatMap(([store, client]): Survivor[] => [
     {
@@ -78,19 +78,19 @@ export function survivorsOn(node: Node, { stores, ended }: NodeClients, ttlMs: n
   ]
 }
 
-const serverOf = (node: Node): StoreServer | undefined =>
+const serverOf = (node: NodeHost): StoreServer | undefined =>
   node.services.find(storeService)?.running.server as StoreServer | undefined
-const membersSeenBy = (node: Node): MembersTold | null => serverOf(node)?.members() ?? null
-const appliedBy = (node: Node): number => serverOf(node)!.own().applied.index
+const membersSeenBy = (node: NodeHost): MembersTold | null => serverOf(node)?.members() ?? null
+const appliedBy = (node: NodeHost): number => serverOf(node)!.own().applied.index
 
 /**
  * Each member must vote, know its leader, and have the log as it was when a leader was first seen. A lab's own programs
  * may go on writing, and then a distant member never has the latest entry.
  * @param members - the running nodes that were added to one store
  */
-export function memberSurvivors(members: readonly Node[]): Survivor[] {
+export function memberSurvivors(members: readonly NodeHost[]): Survivor[] {
   let dueIndex: number | undefined
-  const check = (node: Node): void => {
+  const check = (node: NodeHost): void => {
     const own = membersSeenBy(node)
     const leaderId = own?.members.find(({ leads }) => leads)?.id
     const leader = members.find(other => {
