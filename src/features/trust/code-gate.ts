@@ -1,8 +1,7 @@
 /** The gate of a node with `modules.trusted`. Only a node that has the key loads this file. */
 
 import { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
-import type { GatedNode, SigningConfig } from '../../node/base/code-source.ts'
-import type { SignedFiles } from '../../node/base/verified-code.ts'
+import type { GatedNode, SignedFiles, SigningConfig } from '../../node/base/code-source.ts'
 import { HostDisk } from '../../stack/machine/host-disk.ts'
 
 export function openGate(config: SigningConfig, directory: string, node: GatedNode | null): SignedCode {

@@ -3,7 +3,6 @@
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
-import type { FileLocator, SignedFiles, VerifiedModule } from './verified-code.ts'
 
 /** The part of a node file's `modules` that concerns signatures. */
 export interface SigningConfig {
@@ -48,4 +47,47 @@ export interface CodeVerifier {
   readKeyWord(given: string, directory: string): string
   /** Opens the loader of signed code. `node` is null for a trial before the start. @throws StackError */
   openGate(config: SigningConfig, directory: string, node: GatedNode | null): Promise<CodeGate>
+}
+
+/** The statements of a signer in the trusted comment. */
+export interface SignedClaims {
+  /** Version of the comment's format; absent in the comments of other tools. */
+  readonly putnext?: string
+  /** Time of signing, in seconds since 1970. */
+  readonly timestamp?: string
+  /** Name of the signed file, without its folder. */
+  readonly file?: string
+  /** Length of the signed file, in bytes. */
+  readonly size?: string
+  readonly name?: string
+  readonly version?: string
+  /** Result of `module check`. */
+  readonly check?: string
+  /** SHA-256 of the list of further files, in hexadecimal. */
+  readonly files?: string
+}
+
+export interface SignedFiles {
+  /** Name of the signed file, without its folder. */
+  readonly file: string
+  readonly keyId: string
+  /** The trusted comment; empty for a signature of signify. */
+  readonly comment: string
+  readonly claims: SignedClaims
+  /** The verified bytes of the signed file and its further files, by their paths from its folder. */
+  readonly contents: ReadonlyMap<string, Uint8Array>
+  /** SHA-256 that identifies all of `contents`, in hexadecimal. */
+  readonly digest: string
+}
+
+/** Maps a file's path from the signed file's folder to its place on the disk; null if there is no such file. */
+export type FileLocator = (relative: string) => string | null
+
+/** Verified files in a form that can be sent to a thread. */
+export interface VerifiedModule {
+  /** Absolute path of the signed file, without symbolic links. */
+  readonly path: string
+  readonly digest: string
+  /** The bytes of all files, by such paths. */
+  readonly files: ReadonlyMap<string, Uint8Array>
 }

@@ -4,7 +4,7 @@
  * A service's signature records only that the file loads, as `check: loads`.
  */
 
-import type { SignedClaims } from '../../../node/base/verified-code.ts'
+import type { SignedClaims } from '../../../node/base/code-source.ts'
 
 /** Version of the fields that `module sign` writes. */
 export const CLAIMS_FORMAT = '1'

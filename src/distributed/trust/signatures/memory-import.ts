@@ -2,8 +2,7 @@
 
 import { registerHooks } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import type { PreparedImport } from '../../../node/base/code-source.ts'
-import type { VerifiedModule } from '../../../node/base/verified-code.ts'
+import type { PreparedImport, VerifiedModule } from '../../../node/base/code-source.ts'
 import type { FilesInMemory } from '../../../node/modules/memory-resolve.ts'
 import { resolveIn } from '../../../node/modules/resolve-import.ts'
 import { MOUNT_ROOT, markOf, resolveHook } from './hooks.ts'

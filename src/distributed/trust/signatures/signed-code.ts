@@ -2,8 +2,15 @@
 
 import { realpathSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
-import type { CodeGate, CodeSource, PreparedImport, SigningConfig } from '../../../node/base/code-source.ts'
-import type { FileLocator, SignedFiles, VerifiedModule } from '../../../node/base/verified-code.ts'
+import type {
+  CodeGate,
+  CodeSource,
+  FileLocator,
+  PreparedImport,
+  SignedFiles,
+  SigningConfig,
+  VerifiedModule,
+} from '../../../node/base/code-source.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { prepareVerified } from './memory-import.ts'
 import type { SigningKey } from './minisign.ts'

@@ -1,7 +1,7 @@
 /** The versions of signed code that a node loaded last. They are kept on its disk, so that a restart does not reset them. */
 
 import { dirname } from 'node:path'
-import type { SignedFiles } from '../../../node/base/verified-code.ts'
+import type { SignedFiles } from '../../../node/base/code-source.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isoTime } from '../../../stack/base/text/timestamp.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'

@@ -4,8 +4,6 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { ControlCall, RpcDescriberLoader } from './control-actions.ts'
 import type { RequestTarget } from './signed-request.ts'
 
-export const SIGNATURE_HEADER = 'putnext-signature'
-
 /** The client whose request is signed. It asks the node what a signature must cover. */
 interface SigningClient {
   json<T>(method: string, path: string): Promise<T>
@@ -34,6 +32,5 @@ export async function signedHeaders(
   })
   if (status === null) return {}
   const { signControlCall } = await import('./control-signer.ts')
-  const signature = signControlCall(ticket, status, call, await loadDescriber())
-  return signature === null ? {} : { [SIGNATURE_HEADER]: signature }
+  return signControlCall(ticket, status, call, await loadDescriber())
 }

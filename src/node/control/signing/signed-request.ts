@@ -4,6 +4,9 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { AuditAction, RequestSignature } from '../../../stack/transport/audit.ts'
 import type { AuditSigner } from './signing.ts'
 
+/** The HTTP header with the signature of a request to a control port. */
+export const SIGNATURE_HEADER = 'putnext-signature'
+
 /** Longest time between the signing of a request and its arrival, in ms. */
 export const REQUEST_AGE_MS_MAX = 120_000
 const WORD = /^[\w+/=-]{1,1400}$/

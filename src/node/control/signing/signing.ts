@@ -1,6 +1,9 @@
 /** Signatures of the audit log, made with the key of a certificate. */
+
 import { createPrivateKey, type KeyObject, sign, verify } from 'node:crypto'
+import { StackError } from '../../../stack/base/errors.ts'
 import { pemBlocks } from '../../../stack/base/text/pem.ts'
+import { readTextFile } from '../../../stack/host/file/text-file.ts'
 
 /** Each kind of signed text begins with its own words, so that no signature is valid as another kind, or in TLS. */
 type SignedKind = 'entry' | 'request'
@@ -41,5 +44,22 @@ export function isSignatureOf(key: KeyObject, kind: SignedKind, text: string, si
     return bytes.toString('base64') === signature && verify(hashFor(key), bytesOf(kind, text), key, bytes)
   } catch {
     return false
+  }
+}
+
+/** @param ticket - path of the file with the user's key and certificate */
+export function signerIn(ticket: string): AuditSigner {
+  try {
+    const text = readTextFile(ticket)
+    return new AuditSigner({ key: text, chain: text })
+  } catch (cause) {
+    throw new StackError(
+      'ERR_ACCESS',
+      `the ticket in ${ticket} cannot sign this request: it has no usable private key`,
+      {
+        cause,
+        hint: 'log in again with "putnext login", or act without a ticket: PUTNEXT_TICKET_DIR=none',
+      },
+    )
   }
 }

@@ -10,7 +10,7 @@ import {
   type SigningKey,
 } from '../../../../distributed/trust/signatures/minisign.ts'
 import { sha256 } from '../../../../distributed/trust/signatures/signed-files.ts'
-import type { SignedClaims } from '../../../../node/base/verified-code.ts'
+import type { SignedClaims } from '../../../../node/base/code-source.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Release } from '../protocol/messages.ts'
 import { makeArchive, type PackageContents, readArchive } from './archive.ts'

@@ -22,8 +22,7 @@ import {
   SIGNED_FILES_MAX,
   sha256,
 } from '../../../../distributed/trust/signatures/signed-files.ts'
-import type { CodeSource } from '../../../../node/base/code-source.ts'
-import type { SignedClaims } from '../../../../node/base/verified-code.ts'
+import type { CodeSource, SignedClaims } from '../../../../node/base/code-source.ts'
 import { importFile } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
 import { StackError } from '../../../../stack/base/errors.ts'

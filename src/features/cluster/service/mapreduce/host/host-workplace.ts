@@ -2,8 +2,7 @@
 
 import { appendFile, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CodeGate } from '../../../../../node/base/code-source.ts'
-import type { VerifiedModule } from '../../../../../node/base/verified-code.ts'
+import type { CodeGate, VerifiedModule } from '../../../../../node/base/code-source.ts'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { grantedCpus } from '../../../../../stack/host/process/granted.ts'
 import { type JobSpec, StepKind } from '../mapreduce-types.ts'

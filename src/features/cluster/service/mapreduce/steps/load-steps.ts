@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { VerifiedModule } from '../../../../../node/base/verified-code.ts'
+import type { VerifiedModule } from '../../../../../node/base/code-source.ts'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { type JobSpec, type Step, StepKind } from '../mapreduce-types.ts'
 import { combineBy } from '../task/collect.ts'
