@@ -444,6 +444,7 @@ export class ControlClient {
   ): AsyncGenerator<RpcCallLine> {
     const { serverName, store, ...body } = options
     const query = `${new URLSearchParams({ ...(serverName && { serverName }), ...(store && { store }) })}`
+    // The route is in src/features/rpc/control-rpc.ts.
     return this.follow('POST', query === '' ? '/rpc' : `/rpc?${query}`, body, signal)
   }
 

@@ -10,7 +10,10 @@ import type { CaseResult } from './module/check-report.ts'
 export interface ToolHooks extends Feature {
   /** The first words of its commands, by the heading of the help under which they are listed. */
   readonly topics?: Readonly<Record<string, readonly string[]>>
-  /** Further commands and benchmarks. Called unless the command line names a command of the core. */
+  /**
+   * Further commands and benchmarks. Called unless the command line names a command of the core. Each feature that
+   * src/entry/features.ts lists loads its table in its `feature.ts`.
+   */
   commands?(): Promise<readonly CommandSpec[]>
   /** For `node run --dry-run`. */
   dryRun?(config: NodeConfig): Promise<DryRun>

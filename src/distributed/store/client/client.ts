@@ -61,6 +61,7 @@ import { sendFenced, type WriteFence } from './write-fence.ts'
  * character for each byte, as on the wire.
  */
 export interface StoreApi {
+  // A remote call arrives at the method of the same name in ../server/served.ts, after ../server/guarded.ts.
   txn(argument: Change): Awaitable<TxnReply>
   grant(argument: GrantRequest): Awaitable<GrantReply>
   renew(argument: Holder): Awaitable<number>

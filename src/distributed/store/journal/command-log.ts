@@ -3,6 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { Journal } from './journal.ts'
 
+/** A single node has an {@link OwnLog}, and a member of a group has the `MemberLog` of ../raft/member-log.ts. */
 export interface CommandLog {
   /** The journal that stores the snapshots. */
   readonly journal: Journal

@@ -33,6 +33,7 @@ export interface RaftLog {
   readonly durableTerm: number
   /** @returns null for an entry that the log does not have; the term of `baseIndex` is known */
   termAt(index: number): number | null
+  // A member's log is the `RecentLog` of ./recent-log.ts.
   /** @returns the index of the new entry */
   append(term: number, data: Uint8Array): number
   /** Discards all entries from `index` on, and lowers `durableIndex` to the entries that are left. */

@@ -1,4 +1,5 @@
 /** Calls a node's service by having the node make the RPC on its own stack. */
+
 import { setMaxListeners } from 'node:events'
 import type { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
@@ -10,6 +11,7 @@ import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../
 import { chooseAddress } from '../../../../tools/cli/remote/dial.ts'
 import { calledName } from '../../../../tools/cli/remote/host-port.ts'
 import { loadRpcDescriber } from '../../../audit/rpc-describer.ts'
+import type { rpcRoute } from '../../../rpc/control-rpc.ts'
 
 /** The node's own address, as seen from its stack. */
 const HERE = '127.0.0.1'
@@ -32,7 +34,7 @@ export interface NodeService {
   readonly timeoutMs?: (procedure: string) => number | undefined
 }
 
-/** @param signal - aborts calls */
+/** Has a node make the calls, in its {@link rpcRoute}. @param signal - aborts calls */
 export function throughNode(control: ControlClient, service: NodeService, signal: AbortSignal): RpcCaller {
   // Lift the listener limit, because each pending call adds a listener.
   setMaxListeners(0, signal)

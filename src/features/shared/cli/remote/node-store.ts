@@ -6,6 +6,7 @@ import { storeStatus } from '../../../../distributed/store/client/status.ts'
 import { keyBytes } from '../../../../distributed/store/protocol/bytes.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../../../distributed/store/protocol/store-types.ts'
+import type { ServedStore } from '../../../../distributed/store/server/served.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
@@ -18,7 +19,11 @@ import { storeAddresses } from './store-address.ts'
 const ADDRESS_HINT =
   'name a member of the store that this machine has a route to, or a node that runs here. The port is that of services.store (7379), not of etcd; on 127.0.0.1 the store needs kernel: true'
 
-/** Returns a client for the store's raw API. @param signal - aborts calls; defaults to the command's signal */
+/**
+ * Returns a client for the store's raw API. {@link NodeStoreCaller.call} sends each call, and the method of the same
+ * name in {@link ServedStore} answers it.
+ * @param signal - aborts calls; defaults to the command's signal
+ */
 export function storeApi(invocation: Invocation, signal = invocation.signal): StoreV1Client {
   return new StoreV1Client(storeCallerOf(invocation, signal))
 }
