@@ -183,8 +183,8 @@ describe('the speeds of the README', () => {
 
   it('leave out a row that has no run', () => {
     const others = saved.filter(({ run }) => run.kind !== 'http')
-    expect(readme).toContain('| Answer with `node:http`')
-    expect(withHeadlines(bench, others, readme)).not.toContain('| Answer with `node:http`')
+    expect(readme).toContain('| Answer small requests with `node:http`')
+    expect(withHeadlines(bench, others, readme)).not.toContain('| Answer small requests with `node:http`')
   })
 
   it('name each machine', () => {

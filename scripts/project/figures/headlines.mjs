@@ -1,4 +1,5 @@
-// The README's table of speed: a few jobs, compared in words. It keeps jobs in which Putnext is slower.
+// The README's table of speed: a few jobs, each with its conditions, compared in words.
+// It keeps jobs in which Putnext is slower.
 
 import { estimateOf, orderOf, twoDigits } from './estimates.mjs'
 import { measuredOn } from './origin.mjs'
@@ -13,10 +14,10 @@ import { toldOf } from './summary.mjs'
 /** @type {readonly Row[]} */
 export const HEADLINES = [
   [
-    'Receive TCP from Linux, with the message API',
+    'Receive one TCP stream from Linux with the message API, in packets of 64 KiB',
     'tcp / bulk / node / receive Gbit/s',
     ' Gbit/s',
-    { gvisor: "gVisor's stack", ceiling: 'a minimal TCP in C' },
+    { gvisor: "gVisor's stack of 2022" },
   ],
   [
     'The same through an empty packet module',
@@ -31,30 +32,22 @@ export const HEADLINES = [
     { none: 'no module' },
   ],
   [
-    'Echo small datagrams through an empty packet module',
-    'udp / udp / packet / windowPerSecond',
-    '/s',
-    { default: 'no module' },
+    'The same without a module, in packets of 1,500 bytes',
+    'tcp / plain / node / receive Gbit/s',
+    ' Gbit/s',
+    { gvisor: 'that gVisor', ceiling: 'a minimal TCP in C' },
   ],
   [
-    'Start 100 nodes with modules, in shared processes',
-    'labs / segment / modules / up, s',
-    ' s',
-    { mininet: 'Mininet' },
-  ],
-  ['Start 100 nodes with a process each', 'labs / segment / stack / up, s', ' s', { mininet: 'Mininet' }],
-  [
-    'Answer with `node:http`, on 50 connections',
+    'Answer small requests with `node:http`, on 50 connections',
     'http / http1 / stack / calls/s, 50 in flight',
     '/s',
     { kernel: "Linux's sockets" },
   ],
-  ['Start and run `putnext exec -- curl`', 'exec / start / putnext / curl ms', ' ms', { pasta: 'pasta' }],
   [
-    'Commit to a replicated store, from one client',
-    'store / members / grpc / commits/s, 1 client',
-    '/s',
-    { etcd: 'etcd' },
+    'Run `putnext exec -- curl` for one small page, from start to exit',
+    'exec / start / putnext / curl ms',
+    ' ms',
+    { pasta: 'pasta' },
   ],
 ]
 
