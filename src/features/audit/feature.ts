@@ -36,7 +36,7 @@ export const auditFeature: ProductFeature = {
     return audit === null ? run() : audit.control(request, body, run)
   },
   ...auditInLab,
-  topics: { Security: ['audit'] },
+  topics: { 'Control access': ['audit'] },
   commands: async () => (await import('./cli/audit-commands.ts')).AUDIT_COMMANDS,
   dryRun: async (config: ProductConfig) => ({ config, folders: { audit: config.audit?.directory } }),
 }

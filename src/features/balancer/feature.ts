@@ -30,6 +30,6 @@ export const balancerFeature: ProductFeature = {
     },
   ],
   ...balancerInLab,
-  topics: { 'RPC and services': ['farm'] },
+  topics: { 'Call and offer services': ['farm'] },
   commands: async () => (await import('./cli/balancer-commands.ts')).BALANCER_COMMANDS,
 }

@@ -32,6 +32,6 @@ export const bootFeature: ProductFeature = {
       },
     },
   ],
-  topics: { 'Fleet management': ['boot'] },
+  topics: { 'Manage a fleet': ['boot'] },
   commands: async () => (await import('./cli/boot-commands.ts')).BOOT_COMMANDS,
 }

@@ -32,7 +32,7 @@ export const centreFeature: ProductFeature = {
   events: CENTRE_EVENTS,
   players: async () => [(await import('./lab/lab-operator.ts')).LabOperator],
   ...centreInLab,
-  topics: { 'Fleet management': ['centre', 'config', 'upgrade'] },
+  topics: { 'Manage a fleet': ['centre', 'config', 'upgrade'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
   dryRun: async config => (await import('./cli/dry-run.ts')).dryRun(config),
   statusText: async ({ centre }: ProductStatus) => ({

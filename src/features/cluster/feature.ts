@@ -38,9 +38,9 @@ export const clusterFeature: ProductFeature = {
   players: async () => (await import('./lab/players.ts')).PLAYERS,
   ...clusterInLab,
   topics: {
-    'RPC and services': ['service'],
-    'Replicated stores': ['cluster'],
-    'Batch jobs': ['job', 'mapreduce', 'mapreduce-filter'],
+    'Call and offer services': ['service'],
+    'Keep data in a replicated store': ['cluster'],
+    'Run batch jobs': ['job', 'mapreduce', 'mapreduce-filter'],
   },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
 }

@@ -15,6 +15,6 @@ export const consoleFeature: ProductFeature = {
     harmless: ['power.on', 'power.off', 'power.state'],
   },
   ...powerInLab,
-  topics: { 'Fleet management': ['console'] },
+  topics: { 'Manage a fleet': ['console'] },
   commands: async () => (await import('./cli/console-commands.ts')).CONSOLE_COMMANDS,
 }

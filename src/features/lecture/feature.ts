@@ -13,6 +13,6 @@ export const lectureFeature: ProductFeature = {
   },
   events: LECTURE_EVENTS,
   players: async () => (await import('./lab/players.ts')).PLAYERS,
-  topics: { 'Simulation and teaching': ['election', 'course'] },
+  topics: { 'Learn and teach': ['election', 'course'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
 }

@@ -28,6 +28,6 @@ export const namingFeature: ProductFeature = {
   ],
   untilServing: ({ services: { names } }, control) =>
     typeof names === 'object' && 'announce' in names ? control.announced() : undefined,
-  topics: { 'RPC and services': ['name'] },
+  topics: { 'Call and offer services': ['name'] },
   commands: async () => (await import('./cli/name-commands.ts')).NAME_COMMANDS,
 }

@@ -14,6 +14,6 @@ export const nfsFeature: ProductFeature = {
     const { virtualAddress } = (services['nfs'] || {}) as { readonly virtualAddress?: unknown }
     return typeof virtualAddress === 'string' ? [virtualAddress] : []
   },
-  topics: { 'RPC and services': ['fs'] },
+  topics: { 'Call and offer services': ['fs'] },
   commands: async () => (await import('./cli/fs-commands.ts')).FS_COMMANDS,
 }

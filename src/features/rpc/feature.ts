@@ -25,6 +25,6 @@ export const rpcFeature: ProductFeature = {
   // So that every node can be called.
   simServices: { rpcbind: true },
   ...transportInLab,
-  topics: { 'RPC and services': ['rpc', 'rpcgen'] },
+  topics: { 'Call and offer services': ['rpc', 'rpcgen'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
 }

@@ -30,7 +30,7 @@ export const storeFeature: ProductFeature = {
     [/^store\.leads$/, 'leads'],
     [/^store\.follows$/, 'leads no more'],
   ],
-  topics: { 'Replicated stores': ['kv', 'lease', 'txn', 'journal'] },
+  topics: { 'Keep data in a replicated store': ['kv', 'lease', 'txn', 'journal'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
   statusText: async ({ fullDisks }: ProductStatus) => ({
     warnings: fullDisks?.map(part => ({ message: `the ${part} disk is full: its last write failed` })),

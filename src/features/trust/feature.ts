@@ -56,7 +56,7 @@ export const trustFeature: ProductFeature = {
   ],
   simLog: [[/^tls\./, 'logs']],
   ...trustInLab,
-  topics: { Security: ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group'] },
+  topics: { 'Control access': ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group'] },
   commands: async () => (await import('./cli/commands.ts')).COMMANDS,
   statusText: async (status: ProductStatus) => ({
     warnings: [status.certificateProblem, status.overdueRevocation].filter(one => one !== undefined),

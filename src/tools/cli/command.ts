@@ -99,6 +99,15 @@ export interface CommandSpec {
   readonly name: string
   /** Summary of the group of commands that share this first word. Set on one command per group. */
   readonly groupSummary?: string
+  /**
+   * Other tools and usual terms for its job, separated by spaces. A user who types one of them as a command is sent
+   * here.
+   */
+  readonly knownAs?: string
+  /** The same for the group. Set beside {@link groupSummary}. */
+  readonly groupKnownAs?: string
+  /** The page of the manual to which such a user is sent too, if the command does only a part of the job. */
+  readonly guide?: string
   /** One line, no full stop. */
   readonly summary: string
   /** Paragraphs for help and the manual. */

@@ -4,7 +4,7 @@ import { type RunOptions, runLine, type Said } from '../../../test/support/cli/r
 import { COMMANDS, GROUPS, TOPICS } from '../../entry/commands.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
-import { allTopics } from './topics.ts'
+import { allTopics, WAYS_TO_RUN } from './topics.ts'
 
 const run = (line: string, options: RunOptions = {}): Promise<Said> =>
   runLine({ commands: COMMANDS, groups: GROUPS, topics: TOPICS }, line, options)
@@ -69,7 +69,20 @@ describe('putnext --help --all', () => {
 
   it('has a heading for each topic', async () => {
     const headings = (await run('--help --all')).stdout.match(/^\S.*(?=:$)/gm)
-    expect(headings).toEqual([...allTopics(FEATURES).map(({ title }) => title), 'Options', 'Exit codes'])
+    const topics = allTopics(FEATURES).map(({ title }) => title)
+    expect(headings).toEqual([WAYS_TO_RUN.title, ...topics, 'Options', 'Exit codes'])
+  })
+
+  it('says how the commands named exec and run differ, in forms that they accept', async () => {
+    const help = unwrapped((await run('--help --all')).stdout)
+    const names = WAYS_TO_RUN.rows.map(([form, text]) => {
+      expect(help).toContain(` ${form} ${text}\n`)
+      const resolved = resolveCommand(form.split(' '), COMMANDS, GROUPS)
+      if (resolved.kind !== 'command') throw new Error(`"${form}" names no command`)
+      parseArguments(resolved.args, resolved.command)
+      return resolved.command.name
+    })
+    expect(names).toEqual(expect.arrayContaining(['exec', 'run', 'lab exec', 'node run', 'sim run']))
   })
 
   it('is no option of a group', async () => {

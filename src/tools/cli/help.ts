@@ -10,7 +10,7 @@ import {
 } from './command.ts'
 import { EXIT_CODES } from './exit-codes.ts'
 import { columns, paragraphs, type Row, wrap } from './text-layout.ts'
-import { commandsOf } from './topics.ts'
+import { commandsOf, WAYS_TO_RUN } from './topics.ts'
 
 /** Width of help in a pipe or file, in characters. */
 const PIPE_WIDTH = 80
@@ -129,7 +129,7 @@ const title = (version: string, width: number): string =>
 export function shortHelp(version: string, width: number): string {
   const more: Row[] = [
     ['putnext COMMAND --help', 'examples and options of a command'],
-    ['putnext --help --all', 'all commands: ping, curl, RPC, stores, jobs, ...'],
+    ['putnext --help --all', 'all commands by job: ping, curl, RPC, stores, ...'],
   ]
   return [
     title(version, width),
@@ -158,6 +158,7 @@ export function fullHelp(
   const exitCodes = EXIT_CODES.map(([code, text]): Row => [String(code), text])
   return [
     title(version, width),
+    ...list(WAYS_TO_RUN.title, WAYS_TO_RUN.rows, width),
     ...sections,
     ...list('Options', optionRows({ ...GLOBAL_OPTIONS, ...PROGRAM_OPTIONS }), width),
     ...list('Exit codes', exitCodes, width),

@@ -1,14 +1,19 @@
 // @module-tag long
 /** The usual mistakes of a new user lead to the right command, key or argument. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { HAS_LAYER } from '../../../test/support/layer.ts'
 import { COMMANDS, GROUPS } from '../../entry/commands.ts'
+import { FEATURES } from '../../entry/features.ts'
+import { LabDirectory } from '../../lab/state/lab-directory.ts'
+import { packagePath } from '../../stack/host/package-path.ts'
 import { titled } from '../../stack/host/testing/requirements.ts'
+import { IMPAIR_KEYS } from '../../stack/module/impair/impair-keys.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { parseArguments, resolveCommand } from './parse.ts'
 import { packageVersion } from './program.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-hints-'))
@@ -28,6 +33,28 @@ const run = (line: string): Promise<Said> => runLine({ commands: COMMANDS, group
 
 async function expectUsageHint(line: string, hint: string): Promise<void> {
   expect(await run(line)).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(hint) })
+}
+
+/** A state directory in which the lab "first" seems to run in namespaces, beside the single node "solo". */
+const withLab = { ...env, PUTNEXT_STATE_DIR: join(folder, 'with-lab') }
+mkdirSync(join(folder, 'with-lab/first'), { recursive: true })
+writeFileSync(new LabDirectory('first', withLab.PUTNEXT_STATE_DIR).journal, '')
+const NODES = [
+  { name: 'server', kind: 'stack', services: {} },
+  { name: 'client', kind: 'linux', services: {} },
+]
+file('with-lab/first/lab.json', JSON.stringify({ name: 'first', mode: 'netns', nodes: NODES, links: [] }))
+for (const name of ['first/server', 'solo']) file(`with-lab/${name}.sock`, '')
+
+/** The hint must end with this line, and the line must parse. */
+async function expectAdvice(line: string, advised: string, where = withLab): Promise<void> {
+  const { code, stderr } = await runLine({ commands: COMMANDS, groups: GROUPS }, line, { env: where })
+  expect(code).not.toBe(0)
+  expect(/hint: .*: putnext (.*)\n$/.exec(stderr)?.[1], stderr).toBe(advised)
+  const words = advised.match(/'[^']*'|\S+/g)!.map(word => word.replaceAll("'", ''))
+  const resolved = resolveCommand(words, COMMANDS, GROUPS)
+  if (resolved.kind !== 'command') throw new Error(`"${advised}" names no command`)
+  parseArguments(resolved.args, resolved.command)
 }
 
 it.each([
@@ -143,7 +170,139 @@ describe('a command line without its node', () => {
   })
 })
 
+describe('a node in the wrong place', () => {
+  it.each([
+    ['plumb push server eth0 mtu.mjs', 'plumb server push eth0 mtu.mjs'],
+    ['plumb push first/server eth0 impair loss=1%', 'plumb first/server push eth0 impair loss=1%'],
+    ['plumb push sever eth0 mtu.mjs', 'plumb sever push eth0 mtu.mjs'],
+    ['plumb push eth0 mtu.mjs server', 'plumb server push eth0 mtu.mjs'],
+    ['route add client 10.9.0.0/16 --via server', 'route client add 10.9.0.0/16 --via server'],
+    ['route get client server', 'route client get server'],
+    ['filter add server tcp dport 80 reject', 'filter server add tcp dport 80 reject'],
+    ['ping 10.77.1.1 server', 'ping server 10.77.1.1'],
+    ['nc 10.77.1.1 80 server', 'nc server 10.77.1.1 80'],
+    ['lab first down', 'lab down first'],
+    ['node solo stop', 'node stop solo'],
+  ])('%s', (line, advised) => expectAdvice(line, advised))
+
+  const withAction = COMMANDS.filter(
+    ({ arguments: [first, second] = [] }) => first?.name === 'NODE' && second?.values,
+  )
+  it.each(withAction.map(command => [command.name, command] as const))(
+    '%s ACTION NODE',
+    async (name, command) => {
+      const [action] = await command.arguments![1]!.values!(FEATURES)
+      await expectAdvice(`${name} ${action} solo`, `${name} solo ${action}`)
+    },
+  )
+
+  it('a destination is not taken for the node', async () => {
+    expect((await run('route get n1')).stderr).toContain('putnext route NODE get n1')
+  })
+
+  it('if no node runs, the hint does not guess which word is the node', async () => {
+    const idle = { PUTNEXT_STATE_DIR: join(folder, 'none') }
+    const { stderr } = await runLine(
+      { commands: COMMANDS, groups: GROUPS },
+      'plumb push server eth0 mtu.mjs',
+      { env: idle },
+    )
+    expect(stderr).toContain('putnext plumb NODE push ... (no node is running)')
+  })
+})
+
+describe('a file for a command that does not start it', () => {
+  const lab = file('first.yaml', 'version: 1\nname: first\nnodes:\n  a:\n')
+  const inBraces = file('braces.yaml', '{ version: 1, name: first,\n  nodes: { a } }')
+  const node = file('solo.yaml', '# One of two nodes: a\nversion: 1\nname: solo\n')
+
+  it.each(['', 'run', 'exec', 'lab exec', 'up', 'start', 'lab', 'lab run', 'lab start', 'node', 'node up'])(
+    '"%s FILE"',
+    async command => {
+      for (const path of [lab, inBraces]) await expectAdvice(`${command} ${path}`, `lab up ${path}`)
+      await expectAdvice(`${command} ${node}`, `node run ${node}`)
+    },
+  )
+
+  it('"run FILE -- PROGRAM" and "sim FILE"', async () => {
+    await expectAdvice(`run ${lab} -- node app.js`, `lab up ${lab}`)
+    await expectAdvice(`sim ${lab}`, `sim run ${lab}`)
+  })
+})
+
+describe('the words of the field', () => {
+  it.each([
+    ['netem', '"lab fault" or "exec"?'],
+    ['iptables', '"filter"?'],
+    ['wireguard', '"wg"?'],
+    ['ssh', '"lab exec"'],
+    ['ps', '"lab status" or "node status"?'],
+    ['stop', '"lab down" or "node stop"?'],
+    ['http', '"curl" or "serve"?'],
+    ['benchmark', '"bench"?'],
+  ])('%s', expectUsageHint)
+
+  it.skipIf(!HAS_LAYER).each([
+    ['raft', '"cluster found" or "cluster members"? See docs/distributed/cluster.md'],
+    ['dns', '"name"? See docs/distributed/cluster-services.md#service-discovery'],
+    ['NFS', '"fs"? See'],
+    ['etcd', '"kv"?'],
+    ['store', '"kv"?'],
+  ])(titled('%s', HAS_LAYER ? '' : 'no distributed layer'), expectUsageHint)
+
+  it('each leads to its command, which no other hides, and to a page that exists', async () => {
+    for (const { name, knownAs, groupKnownAs, guide } of COMMANDS) {
+      for (const word of knownAs?.split(' ') ?? []) await expectUsageHint(word, `"${name}"`)
+      for (const word of groupKnownAs?.split(' ') ?? [])
+        await expectUsageHint(word, `"${name.split(' ')[0]}"`)
+      if (guide === undefined) continue
+      const [page, anchor] = guide.split('#')
+      const headings = readFileSync(packagePath(page!), 'utf8').toLowerCase().replaceAll(' ', '-')
+      expect(headings).toContain(anchor === undefined ? '#' : `#-${anchor}\n`)
+    }
+  })
+
+  it.skipIf(!HAS_LAYER)(
+    titled('the subject of a benchmark does not lead to it', HAS_LAYER ? '' : 'no distributed layer'),
+    async () => {
+      const led: string[] = []
+      for (const word of COMMANDS.flatMap(({ name }) => /^bench (.*)/.exec(name)?.[1] ?? []))
+        if ((await run(`${word} --help`)).stderr.includes('"bench ')) led.push(word)
+      // No other command has these subjects.
+      expect(led.sort()).toEqual(['compare', 'processors', 'report'])
+    },
+  )
+})
+
 describe('the words of exec', () => {
+  it.each([
+    ['exec client -- ping server', 'lab exec client -- ping server'],
+    ['exec first/client -- ping -c 1 server', 'lab exec first/client -- ping -c 1 server'],
+    ['exec client ping -c 1 server', 'lab exec client -- ping -c 1 server'],
+    ['exec client', 'lab exec client'],
+    ['exec other/stopped -- ping', 'lab exec other/stopped -- ping'],
+    ['exec solo -- curl x', 'exec --node solo -- curl x'],
+    ['exec --list server -- curl x', 'exec --list --node server -- curl x'],
+    ['exec node -- app.js', 'exec -- node app.js'],
+    ['run client -- ping server', 'lab exec client -- ping server'],
+    ['exec --delay 100ms', 'exec --impair delay=100ms -- PROGRAM'],
+    [
+      'exec --delay=100ms --loss 1% -- curl --rate 2/s x',
+      "exec --impair 'delay=100ms loss=1%' -- curl --rate 2/s x",
+    ],
+    ['exec --list --latency 1ms curl --rate 2/s x', 'exec --impair delay=1ms --list -- curl --rate 2/s x'],
+    ['exec --impair slow-4g --loss-burst 3 -- true', "exec --impair 'slow-4g lossBurst=3' -- true"],
+    ['plumb solo push eth0 impair --delay 1ms', 'plumb solo push eth0 impair delay=1ms'],
+  ])('%s', (line, advised) => expectAdvice(line, advised))
+
+  it('every key of an impairment, as a flag of every command with --impair', async () => {
+    for (const { name, options = {} } of COMMANDS.filter(({ options }) => options?.['impair']))
+      for (const [key, { value }] of Object.entries(IMPAIR_KEYS).filter(([key]) => !(key in options))) {
+        const [given, set] = value === null ? ['', 'true'] : ['1', '1']
+        await expectAdvice(`${name} --${key} ${given} -- true`, `${name} --impair ${key}=${set} -- true`)
+      }
+  })
+
   it.each([
     ['exec curl -s x', 'write: putnext exec -- curl -s x'],
     ['exec --list ls -w 80', 'write: putnext exec --list -- ls -w 80'],

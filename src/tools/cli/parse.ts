@@ -9,7 +9,6 @@ import { withPackagePaths } from '../../stack/host/package-path.ts'
 import { Arguments, type OptionValue } from './arguments.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
 import { UsageError } from './exit-codes.ts'
-import { firstWordHint, secondWordHint } from './unknown-command.ts'
 
 /**
  * The command or group that the leading words select. `args` is the rest after the command's name, global flags
@@ -26,9 +25,25 @@ type Syntax = Pick<
   'name' | 'arguments' | 'options' | 'passThrough' | 'isPassThroughAlone' | 'optionForExtraWords'
 >
 
+/** It has no hint yet, since the code that finds one is loaded only after an error. */
+export class UnknownCommandError extends UsageError {
+  readonly word: string
+  /** The group whose name stands before the word. */
+  readonly group: string | null
+  /** The words after it. */
+  readonly args: readonly string[]
+
+  constructor(word: string, group: string | null, args: readonly string[]) {
+    super(`there is no command "${group === null ? word : `${group} ${word}`}"`)
+    this.word = word
+    this.group = group
+    this.args = args
+  }
+}
+
 /**
  * Finds the command that a command line names.
- * @throws UsageError for an unknown command
+ * @throws UnknownCommandError for an unknown command
  */
 export function resolveCommand(
   argv: readonly string[],
@@ -51,13 +66,12 @@ export function resolveCommand(
   if (single !== undefined)
     return { kind: 'command', command: single, args: [...before, ...argv.slice(at + 1)] }
   const group = groups.find(({ name }) => name === first)
-  const names = commands.map(({ name }) => name)
-  if (group === undefined) throw new UsageError(`there is no command "${first}"`, firstWordHint(first, names))
+  if (group === undefined) throw new UnknownCommandError(first, null, argv.slice(at + 1))
   if (second === undefined || second.startsWith('-'))
     return { kind: 'group', group, args: [...before, ...argv.slice(at + 1)] }
   if (second === 'help')
     return resolveCommand(['help', ...argv.toSpliced(at + 1, 1)], commands, groups, internal)
-  throw new UsageError(`there is no command "${first} ${second}"`, secondWordHint(first, second, names))
+  throw new UnknownCommandError(second, first, argv.slice(at + 2))
 }
 
 /** A command's own options plus the global ones. */

@@ -15,6 +15,7 @@ import {
   exitCodeOfError,
   UsageError,
 } from './exit-codes.ts'
+import type { FailedLine } from './hints/typed-line.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
@@ -108,8 +109,8 @@ export async function runCli(
   } catch (error) {
     if (signal.aborted && isCausedBy(signal, error))
       return interrupted(command, out, signal, isSignalExpected)
-    const explained = await blameEndedLab(await blameMissingNode(error, command, words, host), words, host)
-    return fail(explained, command, out)
+    const advised = await blameLine(error, { commands: program.commands, command, args: words, host })
+    return fail(await blameEndedLab(advised, words, host), command, out)
   }
 }
 
@@ -120,22 +121,17 @@ async function blameEndedLab(error: unknown, words: readonly string[], host: Com
     .catch(() => error)
 }
 
-/** @returns an error that names NODE as the cause, if the line seems to lack that argument; else `error` */
-async function blameMissingNode(
-  error: unknown,
-  command: CommandSpec | null,
-  words: readonly string[],
-  host: CommandHost,
-): Promise<unknown> {
+/** @returns an error that advises another command line, if this one has a usual mistake; else `error` */
+async function blameLine(error: unknown, line: FailedLine): Promise<unknown> {
   const isNotFound = error instanceof StackError && error.code === 'ERR_NOT_FOUND'
-  if (command?.arguments?.[0]?.name !== 'NODE' || !(isNotFound || error instanceof UsageError)) return error
-  const { missingNodeHint } = await import('./missing-node.ts')
+  if (!isNotFound && exitCodeOfError(error) !== EXIT_USAGE) return error
+  const { adviceFor } = await import('./hints/advice.ts')
   // If the state directory cannot be read, the original error is still worth reporting.
-  const hint = await missingNodeHint(command, words, host).catch(() => null)
-  if (hint === null) return error
+  const advice = await adviceFor(error, line).catch(() => null)
+  if (advice === null) return error
   return isNotFound
-    ? new StackError(error.code, error.message, { hint, cause: error })
-    : new UsageError('NODE is missing', hint)
+    ? new StackError(error.code, error.message, { hint: advice.hint, cause: error })
+    : new UsageError(advice.message ?? (error as Error).message, advice.hint)
 }
 
 const CUT_SHORT_HINT = 'the command was cut short: results may be incomplete, and changes may have been made'

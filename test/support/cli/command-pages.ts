@@ -12,7 +12,7 @@ import {
 } from '../../../src/tools/cli/command.ts'
 import { EXIT_CODES } from '../../../src/tools/cli/exit-codes.ts'
 import { optionForm, optionText, usageLine } from '../../../src/tools/cli/help.ts'
-import { allTopics, commandsOf } from '../../../src/tools/cli/topics.ts'
+import { allTopics, commandsOf, WAYS_TO_RUN } from '../../../src/tools/cli/topics.ts'
 
 const GENERATED = '<!-- Generated from the command table: npx vitest run src/tools/cli/program.test.ts -u -->'
 
@@ -187,6 +187,11 @@ function overview(commands: readonly CommandSpec[], groups: readonly GroupSpec[]
   return [
     '# The putnext command',
     INTRODUCTION,
+    `## ${WAYS_TO_RUN.title}`,
+    ...table(
+      ['Command', 'What it does'],
+      WAYS_TO_RUN.rows.map(([form, text]) => [`\`${form}\``, `It ${text}.`]),
+    ),
     '## Commands',
     ...topics,
     NAMING_A_NODE,

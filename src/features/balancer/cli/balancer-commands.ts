@@ -12,6 +12,8 @@ import { type CommandSpec, NODE } from '../../../tools/cli/command.ts'
 
 const farm: CommandSpec = {
   name: 'farm',
+  knownAs: 'lb balancer haproxy ipvs ipvsadm',
+  guide: 'docs/distributed/cluster-services.md#load-balancing',
   summary: 'show and change the backends of a load balancer',
   description:
     'Manages the backend pool (the "farm") of a node that runs a load balancer. The actions are:\n\n' +

@@ -100,6 +100,7 @@ const nodeBoot: CommandSpec = {
 const bootImage: CommandSpec = {
   name: 'boot image',
   groupSummary: 'Boot machines from the network.',
+  groupKnownAs: 'pxe dhcp netboot',
   summary: 'build a kernel and an initramfs for booting machines from the network',
   description:
     "Builds a boot image from this machine's Node.js, busybox and Putnext, together with the kernel's " +

@@ -7,6 +7,7 @@ import { CENTRE_OPTIONS } from './centre-options.ts'
 const status: CommandSpec = {
   name: 'centre status',
   groupSummary: "Monitor the nodes that a centre (a fleet's controller) manages.",
+  groupKnownAs: 'fleet controller center',
   summary: 'summarise which nodes are unhealthy or out of date',
   description:
     'Reports the following:\n\n' +

@@ -18,6 +18,8 @@ const found: CommandSpec = {
   name: 'cluster found',
   groupSummary:
     'Manage stores and state machines replicated with Raft, and clusters of nodes that share work.',
+  knownAs: 'raft consensus',
+  guide: 'docs/distributed/cluster.md',
   summary: 'bootstrap a replicated store (Raft) on a set of nodes',
   description:
     'The first node creates ("founds") the store. The other nodes then join one at a time: each ' +
@@ -125,6 +127,7 @@ const witness: CommandSpec = {
 
 const members: CommandSpec = {
   name: 'cluster members',
+  knownAs: 'raft consensus',
   summary: "show a replicated store's members, its leader and lagging followers",
   arguments: [NODE],
   options,

@@ -5,6 +5,7 @@ import { CENTRE_OPTIONS } from '../../centre/cli/centre-options.ts'
 
 const remoteConsole: CommandSpec = {
   name: 'console',
+  knownAs: 'ssh shell',
   summary: 'open the shell, the log or a serial console of a remote node',
   description:
     "The node's configuration must enable the console service (services.console). Several users can " +

@@ -16,6 +16,8 @@ const options = { port: portOption('port on which the store listens', '7379') }
 const list: CommandSpec = {
   name: 'name list',
   groupSummary: 'Register services and discover them by name.',
+  groupKnownAs: 'dns dig nslookup names discovery consul',
+  guide: 'docs/distributed/cluster-services.md#service-discovery',
   summary: 'list all services and their instances',
   description:
     'Reads the list from the store that the node uses for service discovery. If no such store is ' +

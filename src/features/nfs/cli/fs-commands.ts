@@ -50,6 +50,8 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
 const list: CommandSpec = {
   name: 'fs ls',
   groupSummary: 'Read and write files on NFS servers.',
+  groupKnownAs: 'nfs mount showmount',
+  guide: 'docs/distributed/cluster-services.md#files-over-nfs',
   summary: 'list a directory on an NFS server',
   description: 'Write file names in the URL literally. Do not use percent-encoding such as %20.',
   arguments: [FILE],

@@ -61,6 +61,7 @@ const SERVER: Readonly<Record<string, OptionSpec>> = {
 const info: CommandSpec = {
   name: 'rpc info',
   groupSummary: 'Query and call ONC RPC servers.',
+  knownAs: 'rpcinfo rpcbind portmap',
   summary: "list the RPC programs registered with a host's rpcbind",
   description:
     'Prints the program, version, transport, address, name and owner of each registration. The ' +

@@ -5,6 +5,7 @@ import { CHECK, DECIDE, measuring, ROUNDS, scenarios, seconds } from './bench-op
 const benchUdp: CommandSpec = {
   name: 'bench udp',
   groupSummary: 'Run benchmarks, and compare their results.',
+  groupKnownAs: 'benchmark',
   summary: "compare the speed of Putnext's UDP with other network stacks",
   description:
     'Measures how fast a Putnext node echoes UDP datagrams through a TUN device, first with many ' +

@@ -19,7 +19,7 @@ const benchReport: CommandSpec = {
   },
   examples: [
     {
-      command: 'bench report docs/benchmarks/copies.json -o report.html',
+      command: 'bench report copies.json -o report.html',
       text: 'Write a report that you can open in a browser',
     },
   ],

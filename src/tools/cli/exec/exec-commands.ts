@@ -9,6 +9,7 @@ const many = (value: string, summary: string): OptionSpec => ({ ...one(value, su
 
 export const EXEC_COMMAND: CommandSpec = {
   name: 'exec',
+  knownAs: 'impair netem tc delay latency loss toxiproxy',
   summary: 'run any Linux program on a network that you can impair, restrict and capture',
   description:
     "Runs the program in a private network. A Putnext node relays the program's traffic to the " +

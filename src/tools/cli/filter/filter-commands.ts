@@ -3,6 +3,7 @@ import { type CommandSpec, NODE } from '../command.ts'
 
 const filter: CommandSpec = {
   name: 'filter',
+  knownAs: 'nft nftables iptables firewall',
   summary: 'show, change and trace the packet filter of a running node',
   description:
     'Rules use the syntax of nftables (nft). The actions are:\n\n' +

@@ -26,6 +26,7 @@ const FAULT_OPTIONS = FAULT_FLAGS.map(({ flag, value, summary }): [string, Optio
 const up: CommandSpec = {
   name: 'lab up',
   groupSummary: 'Run virtual networks (labs), in network namespaces or in one process.',
+  knownAs: 'up start deploy mininet mn containerlab clab compose netns topology',
   summary: 'start a lab from a lab file',
   description:
     'Creates a network namespace named LAB-NODE for each node, connects the namespaces and sets their ' +
@@ -254,6 +255,7 @@ const sweep: CommandSpec = {
 
 const down: CommandSpec = {
   name: 'lab down',
+  knownAs: 'down stop destroy rm',
   summary: 'stop a lab and remove everything that it created',
   arguments: [LAB_ARGUMENT],
   examples: [{ command: 'lab down pair', text: 'Stop the lab named pair' }],
@@ -273,6 +275,7 @@ const prune: CommandSpec = {
 
 const status: CommandSpec = {
   name: 'lab status',
+  knownAs: 'status list ls ps',
   summary: 'show the health of the nodes in a lab',
   description:
     'The output also lists the faults that are currently injected. The exit code is 3 if a node is ' +
@@ -291,6 +294,7 @@ const status: CommandSpec = {
 
 const fresh: CommandSpec = {
   name: 'lab new',
+  knownAs: 'init new create',
   summary: 'create a lab file from a template',
   arguments: [{ name: 'NAME', summary: 'name of the lab; the command writes NAME.yaml' }],
   options: { force: { type: 'flag', short: 'f', summary: 'overwrite the file if it exists' } },
@@ -350,6 +354,7 @@ const ping: CommandSpec = {
 
 const exec: CommandSpec = {
   name: 'lab exec',
+  knownAs: 'ssh shell sh bash nsenter',
   summary: 'run a program in the network namespace of a lab node',
   description:
     "On a stack node, the program uses Linux's TCP and UDP with the node's addresses. Its packets pass through " +
@@ -373,6 +378,7 @@ const exec: CommandSpec = {
 
 const logs: CommandSpec = {
   name: 'lab logs',
+  knownAs: 'journalctl dmesg',
   summary: 'show the log of a node',
   arguments: [NODE_ARGUMENT],
   options: {
@@ -387,6 +393,7 @@ const logs: CommandSpec = {
 
 const fault: CommandSpec = {
   name: 'lab fault',
+  knownAs: 'impair netem tc delay latency loss link cut partition kill restart chaos toxiproxy',
   summary: 'inject or undo faults, such as cut links and killed nodes',
   description:
     'Actions on a link:\n\n' +

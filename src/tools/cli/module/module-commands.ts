@@ -5,6 +5,7 @@ import type { CommandSpec } from '../command.ts'
 const moduleNew: CommandSpec = {
   name: 'module new',
   groupSummary: 'Create, check and sign your own protocol modules.',
+  knownAs: 'init new create',
   summary: 'create a package with a working protocol module, its test and a lab',
   description:
     'With --kind, the command writes a module of that kind and a Vitest test. The module is a single ' +

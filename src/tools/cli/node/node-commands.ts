@@ -8,6 +8,7 @@ import { NODE_RUN_COMMAND } from './node-run-command.ts'
 
 const nodeStop: CommandSpec = {
   name: 'node stop',
+  knownAs: 'down stop destroy rm',
   summary: 'shut a running node down gracefully',
   arguments: [NODE],
   examples: [{ command: 'node stop n1', text: 'Stop n1, with the same effect as SIGTERM' }],
@@ -16,6 +17,7 @@ const nodeStop: CommandSpec = {
 
 const nodeStatus: CommandSpec = {
   name: 'node status',
+  knownAs: 'status list ls ps ip ifconfig',
   summary: 'show the status of one running node, or list all nodes',
   description:
     'Each module that has failed gets a warning, and the exit code is 3, until it is replaced or dismissed. ' +
@@ -66,6 +68,7 @@ const nodeInspect: CommandSpec = {
 
 const plumb: CommandSpec = {
   name: 'plumb',
+  knownAs: 'push pop modules link',
   summary: 'show and change the modules of a running node',
   description:
     'Each link of a node is a stream: a stack of modules between IP and the device. The actions are:\n\n' +
@@ -225,6 +228,7 @@ const ping: CommandSpec = {
 
 const capture: CommandSpec = {
   name: 'capture',
+  knownAs: 'tcpdump tshark wireshark pcap sniff',
   summary: "print a node's packets, or capture them to a pcapng file",
   description:
     'On a terminal, the command prints a line for each packet, like tcpdump: time, link, direction, ' +
@@ -315,6 +319,7 @@ const capture: CommandSpec = {
 
 const inject: CommandSpec = {
   name: 'inject',
+  knownAs: 'tcpreplay',
   summary: "inject packets into a node's link, or replay a capture",
   description:
     'Each link of a node is a stack of modules, with IP at the top and the device at the bottom. The ' +

@@ -5,6 +5,7 @@ import type { CommandSpec } from '../command.ts'
 export const NODE_RUN_COMMAND: CommandSpec = {
   name: 'node run',
   groupSummary: 'Run and manage a single node.',
+  knownAs: 'up start deploy tun tap',
   summary: 'run one node in the current network namespace',
   description:
     'Validates all of FILE, and then starts the node. If a link, address or service cannot be set up, ' +

@@ -3,6 +3,7 @@ import { type CommandSpec, NODE } from '../command.ts'
 
 export const ROUTE_COMMAND: CommandSpec = {
   name: 'route',
+  knownAs: 'ip routes traceroute',
   summary: 'show, add and remove routes of a node, or of a Linux host in a lab',
   description:
     'The actions are:\n\n' +

@@ -32,6 +32,7 @@ const run: CommandSpec = {
 
 const socks: CommandSpec = {
   name: 'socks',
+  knownAs: 'proxy',
   summary: 'run a SOCKS5 and HTTP proxy that connects through a node',
   description:
     'Listens on 127.0.0.1 as a SOCKS5 and HTTP proxy, so that programs such as curl, wget, git, ' +

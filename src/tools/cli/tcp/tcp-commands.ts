@@ -5,6 +5,7 @@ import { PRESET_VALUES } from '../lab/impair-values.ts'
 const tcpScript: CommandSpec = {
   name: 'tcp script',
   groupSummary: 'Test TCP with scripts.',
+  knownAs: 'packetdrill',
   summary: "control Putnext's TCP from a script, in virtual time",
   description:
     'Reads one JSON command per line from stdin, and answers each command with one line of JSON on ' +

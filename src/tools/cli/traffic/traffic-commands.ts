@@ -7,6 +7,7 @@ const TRUST = { type: 'flag', summary: "connect with TLS, using the node's root 
 
 const nc: CommandSpec = {
   name: 'nc',
+  knownAs: 'netcat ncat socat telnet udp',
   summary: 'send and receive TCP or UDP data through a node, like netcat',
   description:
     'Sends stdin to the peer, and prints the data that the peer sends. When stdin ends, the command ' +
@@ -74,6 +75,7 @@ const nc: CommandSpec = {
 
 const curl: CommandSpec = {
   name: 'curl',
+  knownAs: 'wget http https',
   summary: "fetch a URL through a node's stack",
   description:
     'Makes an HTTP/1.1 request, with or without TLS, and writes the response body to stdout or to a ' +
@@ -174,6 +176,7 @@ const curl: CommandSpec = {
 
 const serve: CommandSpec = {
   name: 'serve',
+  knownAs: 'http https httpd',
   summary: "serve a directory over HTTP from a node's stack",
   description:
     'Answers GET and HEAD requests, including range requests and conditional requests. For a ' +
@@ -216,6 +219,7 @@ const serve: CommandSpec = {
 
 const iperf: CommandSpec = {
   name: 'iperf',
+  knownAs: 'iperf3 netperf',
   summary: 'measure throughput between a node and an iperf3 peer or another node',
   description:
     'Uses the protocol of iperf3, so the other side can be a real iperf3 client or server. The server refuses a test ' +

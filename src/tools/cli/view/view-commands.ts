@@ -25,6 +25,7 @@ const RUN_OPTIONS: Readonly<Record<string, OptionSpec>> = {
 
 const view: CommandSpec = {
   name: 'view',
+  knownAs: 'ui web dashboard watch',
   summary: "show a lab's topology, modules and timeline in the web UI",
   description:
     'Prints the URL of the web UI, and opens a browser if you are in a desktop session. The web UI ' +
@@ -123,6 +124,7 @@ export const LAB_RECORD: CommandSpec = {
 
 const connections: CommandSpec = {
   name: 'connections',
+  knownAs: 'netstat ss',
   summary: "list a node's TCP connections and what limits their throughput",
   description:
     'Shows details of each TCP connection, as "ss -ti" does. The command can list the connections ' +

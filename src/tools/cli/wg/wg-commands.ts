@@ -4,6 +4,7 @@ import { type CommandSpec, NODE } from '../command.ts'
 const show: CommandSpec = {
   name: 'wg show',
   groupSummary: 'Show WireGuard links and generate keys.',
+  groupKnownAs: 'wireguard wg-quick vpn',
   summary: 'show the WireGuard links of one node or all nodes, like "wg show"',
   description:
     'To start a node with a WireGuard link, run "putnext node run wg0.conf". See ' +

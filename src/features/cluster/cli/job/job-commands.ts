@@ -7,6 +7,7 @@ const ID: ArgumentSpec = { name: 'JOB', summary: 'number of the job, or the ID o
 const submit: CommandSpec = {
   name: 'job submit',
   groupSummary: 'Run programs as jobs on a cluster.',
+  groupKnownAs: 'slurm sbatch batch',
   summary: 'run a program on cluster nodes that have free capacity',
   description:
     'Queues the job and prints its number. The program starts as soon as a node has enough free CPU ' +

@@ -22,6 +22,8 @@ const keyOptions: CommandSpec['options'] = {
 const get: CommandSpec = {
   name: 'kv get',
   groupSummary: 'Read, change and back up a key-value store.',
+  groupKnownAs: 'etcd etcdctl store',
+  guide: 'docs/distributed/leases.md',
   summary: 'print the value of a key',
   description:
     'The exit code is 1 if the key does not exist. In JSON output and in lists, a binary value is ' +

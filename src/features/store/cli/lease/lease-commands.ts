@@ -38,6 +38,7 @@ const revoke: CommandSpec = {
 
 export const LEASE_RUN: CommandSpec = {
   name: 'lease run',
+  knownAs: 'lock flock',
   summary: 'run a program while holding a lease (a distributed lock)',
   description:
     'Waits for the lease, runs the program, and then releases the lease. The command exits with the ' +

@@ -17,6 +17,7 @@ const FORMAT = 'For the format, see docs/reference/formats.md'
 
 const simRun: CommandSpec = {
   name: 'sim run',
+  knownAs: 'simulate simulation jepsen',
   summary: 'run simulations with random faults, one for each seed',
   description:
     'Runs SCENARIO once for each seed. The same seed always produces the same run. The exit code is ' +

@@ -16,6 +16,7 @@ const lifetime = (summary: string, fallback: string): OptionSpec => ({
 const caInit: CommandSpec = {
   name: 'ca init',
   groupSummary: 'Run a certificate authority (CA) and manage certificates.',
+  groupKnownAs: 'cert certs certificate openssl pki acme mtls',
   summary: 'create a root CA and an intermediate CA',
   description:
     'Writes root.crt, root.key, authority.crt and authority.key, and prints the fingerprint of the ' +
