@@ -126,9 +126,14 @@ function nodesArm(name: string, title: string, setup: BenchSetup, check: (lines:
     )
     return (JSON.parse(reported) as { result: { seconds: number } }).result.seconds
   }
+  let isUp = false
   const part: ArmProcess = {
-    start: async () => void (await cli(['lab', 'up', lab])),
-    stop: () => cli(['lab', 'down', lab]),
+    start: async () => {
+      await cli(['lab', 'up', lab])
+      isUp = true
+    },
+    // Ctrl-C also reaches "lab up", which then leaves no lab to stop.
+    stop: () => cli(['lab', 'down', lab]).catch(error => (isUp ? Promise.reject(error) : '')),
   }
   return {
     name,
