@@ -339,8 +339,8 @@ const benchCopies: CommandSpec = {
       text: 'Measure the copies and the time of your own module',
     },
     {
-      command: 'bench copies --quick --arm docs/examples/modules/arm.ts',
-      text: 'Compare your own variant with the built-in variants',
+      command: 'bench copies --quick --arm arm.ts',
+      text: 'Compare your own variant, such as a copy of docs/examples/modules/arm.ts, with the built-in ones',
     },
     { command: 'bench copies --quick -o copies.html', text: 'Write a report that you can open in a browser' },
     {

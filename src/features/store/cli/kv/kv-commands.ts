@@ -185,7 +185,7 @@ const save: CommandSpec = {
   },
   examples: [
     { command: 'kv save n1 backup-monday', text: 'Back up a store while it is in use' },
-    { command: 'kv save n1 jobs-monday --machine jobs', text: 'Back up the state machine "jobs"' },
+    { command: 'kv save n1 tickets-monday --machine tickets', text: 'Back up the state machine "tickets"' },
     {
       command: 'kv save --survivor /var/lib/putnext/n3 rescue',
       text: 'Recover the data from the only member whose disk survived',
@@ -245,8 +245,8 @@ const load: CommandSpec = {
       text: 'Restore a backup after a majority of the disks was lost',
     },
     {
-      command: 'kv load n1 jobs-monday --machine jobs',
-      text: 'Restore the state machine "jobs" into a new group',
+      command: 'kv load n1 tickets-monday --machine tickets',
+      text: 'Restore the state machine "tickets" into a new group',
     },
     {
       command: 'kv load n1 snapshot.db --replace --lease-ttl 0',
