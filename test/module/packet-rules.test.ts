@@ -93,6 +93,21 @@ describe('packet rules', () => {
     expect(() => check(plantedNat(mistake), NAT, rule)).toThrow(reason)
   })
 
+  it.each([
+    ['header sum', ' finished', true],
+    ['sends a zero sum', ' finished', true],
+    ['unfinished as finished', 'unfinished', true],
+    ['only quoted', ' finished', false],
+    ['only first fragments', 'fragments', false],
+    ['UDP length', ' finished', false],
+  ])('advise computeChecksum only where it helps: %s', (mistake, rule, helps) => {
+    expect(() => check(plantedNat(mistake), NAT, rule)).toThrow(
+      helps
+        ? /call packet.computeChecksum\(\)\nif that is intended/
+        : /(?<!computeChecksum\(\))\nif that is intended/,
+    )
+  })
+
   it.each<[string, (p: PacketReader) => boolean]>([
     ['SYN-ACK', p => p.tcpFlags === 0x12],
     ['FIN', p => p.tcpFlags === 0x19],

@@ -11,19 +11,16 @@ export interface BlamedModule {
   /** Stream and module, as `eth0/nat`. */
   readonly module: string
   readonly packets: number
-  /** The reason in its latest event; '' if the node no longer has one. */
+  /** The reason in its latest event; '' if the node does not report one. */
   readonly reason: string
 }
 
 async function blamedOn(directory: LabDirectory, node: string): Promise<BlamedModule[]> {
-  const client = new ControlClient(directory.socket(node), ANSWER_MS)
-  const [{ streams }, events] = await Promise.all([client.plumbing(), client.events()])
+  const { streams } = await new ControlClient(directory.socket(node), ANSWER_MS).plumbing()
   return streams.flatMap(({ name, instances }) =>
-    instances.flatMap(({ label, counters: { 'wrong-packets': packets } }) => {
-      const module = `${name}/${label}`
-      const event = events.findLast(({ text }) => text.includes(`${module}: wrong packet`))
-      return packets ? { node, module, packets, reason: event?.text.match(/going .*/)?.[0] ?? '' } : []
-    }),
+    instances.flatMap(({ label, counters: { 'wrong-packets': packets }, wrongPacket: reason = '' }) =>
+      packets ? { node, module: `${name}/${label}`, packets, reason } : [],
+    ),
   )
 }
 

@@ -50,6 +50,8 @@ export interface InstanceView {
   readonly write: QueueView
   /** Present if the instance stands in for a failed module, and drops all data. */
   readonly isStopper?: true
+  /** The reason in the instance's latest event `stream.wrong-packet`. @internal */
+  readonly wrongPacket?: string
   /** The processors that have the instance, if others have its stream without it. */
   readonly onlyOn?: readonly number[]
 }
@@ -108,6 +110,7 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], is
   Object.assign(counters, runtime.verifier?.counters(q))
   const settings =
     kind === 'head' || isBrief ? null : (ask(q, 'describe', () => info.describe?.(state)) ?? null)
+  const wrongPacket = runtime.verifier?.reason(q)
   const queues = { read: queueView(q), write: queueView(q.other) }
   return {
     label,
@@ -117,6 +120,7 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], is
     settings,
     ...queues,
     ...(isStopper(q) && { isStopper: true }),
+    ...(wrongPacket !== undefined && { wrongPacket }),
   }
 }
 

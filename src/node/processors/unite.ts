@@ -155,11 +155,13 @@ export function uniteStream(held: readonly HeldStream[]): StreamView {
 
 function uniteInstance(all: readonly InstanceView[]): InstanceView {
   const first = all[0]!
+  const wrongPacket = all.find(one => one.wrongPacket !== undefined)?.wrongPacket
   const rules = SETTINGS.get(first.module)
   const settings = all.map(one => one.settings as Described | null).filter(one => one !== null)
   return {
     ...first,
     ...record(INSTANCE)(all.map(one => ({ ...one }))),
+    ...(wrongPacket !== undefined && { wrongPacket }),
     settings: rules === undefined || settings.length === 0 ? first.settings : record(rules)(settings),
   }
 }

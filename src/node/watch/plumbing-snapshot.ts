@@ -64,7 +64,7 @@ export function lookAtPlumbing(
   meter.cover(queues.flat().flatMap(read => [read, read.other]))
   const streams = describeStreams(shown, isCostly).map((view, index): PlumbingStream => {
     const driver: DriverInfo = shown[index]!.driver
-    const instances = view.instances.map((instance, at) => {
+    const instances = view.instances.map(({ wrongPacket: _, ...instance }, at) => {
       const read = queues[index]![at]!
       return {
         ...instance,

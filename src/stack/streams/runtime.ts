@@ -104,6 +104,8 @@ export interface StreamVerifier {
   /** Called when an instance has got new procedures. @param read - its read queue */
   cover(read: AnyQueue): void
   counters(read: AnyQueue): Readonly<Counters>
+  /** Why the instance's latest logged packet was wrong; undefined if it has made none. @internal */
+  reason(read: AnyQueue): string | undefined
 }
 
 /** Options of `new Runtime()`. */

@@ -97,7 +97,7 @@ export class NodePair {
     const bytes = packetOf(frame)
     if (bytes === null) return this.resolve(from, frame)
     const problem = this.judges[from]!.problemOf({ ...snapshot, bytes })
-    if (problem !== null) this.blame(`a packet on the wire is wrong: ${problem}`)
+    if (problem !== null) this.blame(`a packet on the wire is wrong: ${problem.text}`)
     const packet = this.isMirrored ? mirrored(bytes) : bytes
     if (this.sent[from]!.push(packet) > SENT_MAX) this.sent[from]!.shift()
     this.onPacket(packet)

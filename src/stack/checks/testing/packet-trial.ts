@@ -3,7 +3,7 @@ import { milliseconds } from '../../base/time.ts'
 import { MTU_DEFAULT } from '../../base/wire.ts'
 import { buildMessage } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
-import { adviceFor, PacketJudge } from '../../packet/verify/judge.ts'
+import { adviceFor, PacketJudge, type PacketProblem } from '../../packet/verify/judge.ts'
 import {
   blocksOf,
   fieldsOf,
@@ -122,7 +122,7 @@ export class PacketTrial {
         const problem = this.problemOf(way, before, after, form)
         // The advice is about calls and declarations that only a module has.
         if (problem !== null)
-          throw new Error(report(problem, after) + (this.isDriver ? '' : `\n${adviceFor(problem)}`))
+          throw new Error(report(problem.text, after) + (this.isDriver ? '' : `\n${adviceFor(problem)}`))
         if (!after.bytes.equals(bytes)) this.changed++
       }
     return out[direction]
@@ -154,16 +154,18 @@ export class PacketTrial {
     before: PacketSnapshot,
     after: PacketSnapshot,
     form: TrialForm,
-  ): string | null {
+  ): PacketProblem | null {
     const problem = this.judges[way].problemOf(after)
     if (problem === null && before.gsoSize === 0) return null
     // A tunnel that gets a made-up datagram on its port unwraps a payload that never was a packet.
     if (!form.isAnswer && fieldsOf(after).family === 0 && after.bytes.length <= fieldsOf(before).payloadBytes)
       return null
     if (problem !== null && (after.offload & OFFLOAD_CSUM_VALID) !== 0)
-      return `OFFLOAD_CSUM_VALID is stale: ${problem}`
+      return { ...problem, text: `OFFLOAD_CSUM_VALID is stale: ${problem.text}` }
     if (way === 'down' && before.gsoSize > 0 && after.gsoSize === 0 && after.bytes.length > MTU_DEFAULT)
-      return 'a GSO packet lost its gsoSize, and exceeds the MTU; keep it, split the packet, or use maskLinkCapabilities'
+      return {
+        text: 'a GSO packet lost its gsoSize, and exceeds the MTU; keep it, split the packet, or use maskLinkCapabilities',
+      }
     return form.isDamaged ? null : problem
   }
 

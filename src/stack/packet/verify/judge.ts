@@ -25,19 +25,24 @@ export const ON_PURPOSE =
 const COMPUTE_ANEW =
   'after a change that the setters do not mend, such as a new IP header, call packet.computeChecksum()'
 
-/** Advice for a problem that a judge found. The sums of fragments and quotes cannot be computed anew. */
-export const adviceFor = (problem: string): string =>
-  /^(?!after reassembly|in the packet).*checksum is /.test(problem)
-    ? `${COMPUTE_ANEW}\n${ON_PURPOSE}`
-    : ON_PURPOSE
+/** A reason why a packet is wrong. */
+export interface PacketProblem {
+  readonly text: string
+  /** True for a wrong checksum that a module can compute anew. That excludes the sums of fragments and quotes. */
+  readonly isOwnChecksum?: true
+}
+
+export const adviceFor = ({ isOwnChecksum }: PacketProblem): string =>
+  isOwnChecksum ? `${COMPUTE_ANEW}\n${ON_PURPOSE}` : ON_PURPOSE
 
 /** Size up to which Ethernet pads a packet, in bytes. */
 const PADDED_BYTES = 46
 /** Most incomplete datagrams that a judge keeps, and most fragments of each. */
 const [DATAGRAMS_MAX, FRAGMENTS_MAX] = [16, 256]
 
-/** A reason why a packet is wrong, or null. */
-type Problem = string | null
+type Problem = PacketProblem | null
+
+const wrongSum = (text: string): PacketProblem => ({ text, isOwnChecksum: true })
 
 const hex = (word: number): string => `0x${word.toString(16).padStart(4, '0')}`
 const addressSize = (p: PacketCursor): number => p.destinationAt - p.sourceAt
@@ -58,7 +63,7 @@ function pseudoSum(p: PacketCursor, bytes: Buffer, length: number): number {
 const sumProblem = (name: string, field: number, sum: number): Problem =>
   sum === 0xffff
     ? null
-    : `the ${name} checksum is ${hex(field)}, and must be ${hex(fold(field + 0xffff - sum))}`
+    : wrongSum(`the ${name} checksum is ${hex(field)}, and must be ${hex(fold(field + 0xffff - sum))}`)
 
 function headerProblem(p: PacketCursor, bytes: Buffer): Problem {
   if (p.family !== 4) return null
@@ -72,8 +77,8 @@ function headerProblem(p: PacketCursor, bytes: Buffer): Problem {
 function lengthProblem(p: PacketCursor): Problem {
   const [stated, present] = [p.end - p.networkAt, p.size - p.networkAt]
   if (p.family !== 0 && (stated > present || (stated < present && present > PADDED_BYTES)))
-    return `the IPv${p.family} length stands for ${stated} bytes, and the packet has ${present}`
-  return p.fault === null || p.fault === 'udp-length' ? null : `the packet is malformed: ${p.fault}`
+    return { text: `the IPv${p.family} length stands for ${stated} bytes, and the packet has ${present}` }
+  return p.fault === null || p.fault === 'udp-length' ? null : { text: `the packet is malformed: ${p.fault}` }
 }
 
 function offloadProblem(
@@ -81,18 +86,21 @@ function offloadProblem(
   { offload, csumStart, csumOffset, gsoSize }: PacketSnapshot,
 ): Problem {
   const kind = offload & mblk.OFFLOAD_GSO
-  if ((kind === 0) !== (gsoSize === 0)) return 'gsoSize and an OFFLOAD_GSO bit must be set together'
+  if ((kind === 0) !== (gsoSize === 0)) return { text: 'gsoSize and an OFFLOAD_GSO bit must be set together' }
   if ((offload & mblk.OFFLOAD_CSUM_NEEDED) === 0)
-    return kind === 0 ? null : 'a GSO packet needs an unfinished checksum'
-  if (p.isFragment) return 'a device cannot finish the checksum of a fragment'
+    return kind === 0 ? null : { text: 'a GSO packet needs an unfinished checksum' }
+  if (p.isFragment) return { text: 'a device cannot finish the checksum of a fragment' }
   const isOwn = csumStart === p.transportAt && csumStart + csumOffset === p.checksumAt
   // A tunnel may leave the checksum of its inner packet to the device.
   const isInner = csumStart >= p.payloadAt && csumStart + csumOffset + 2 <= p.end
-  if (!isOwn && !isInner) return `csumStart ${csumStart} and csumOffset ${csumOffset} point to no checksum`
+  if (!isOwn && !isInner)
+    return { text: `csumStart ${csumStart} and csumOffset ${csumOffset} point to no checksum` }
   const ofTcp = p.family === 4 ? mblk.OFFLOAD_GSO_TCP4 : mblk.OFFLOAD_GSO_TCP6
   if (kind === 0 || (isOwn && kind === (p.protocol === wire.IPPROTO_UDP ? mblk.OFFLOAD_GSO_UDP : ofTcp)))
     return null
-  return 'a device cannot split this GSO packet: its OFFLOAD_GSO bit and csumStart do not fit its outer headers'
+  return {
+    text: 'a device cannot split this GSO packet: its OFFLOAD_GSO bit and csumStart do not fit its outer headers',
+  }
 }
 
 /** @param end - offset of the end of the whole datagram in `bytes` */
@@ -101,11 +109,11 @@ function transportProblem(p: PacketCursor, bytes: Buffer, end: number): Problem 
   const [length, field] = [end - p.transportAt, u16(bytes, p.checksumAt)]
   if (p.protocol === wire.IPPROTO_UDP) {
     const stated = p.u16(p.transportAt + wire.UDP_LENGTH)
-    if (stated !== length) return `the UDP length is ${stated}, and must be ${length}`
+    if (stated !== length) return { text: `the UDP length is ${stated}, and must be ${length}` }
     if (field === 0)
       return p.family === 4
         ? null
-        : 'the UDP checksum is zero, which IPv6 forbids; a sum of zero is sent as 0xffff'
+        : wrongSum('the UDP checksum is zero, which IPv6 forbids; a sum of zero is sent as 0xffff')
   }
   return sumProblem(protocolText(p), field, sumBytes(bytes, p.transportAt, end, pseudoSum(p, bytes, length)))
 }
@@ -115,7 +123,7 @@ function quoteProblem({ quoted }: PacketCursor, bytes: Buffer): Problem {
   const isWhole = quoted.fault === null && !quoted.isFragment
   const problem =
     headerProblem(quoted, bytes) ?? (isWhole ? transportProblem(quoted, bytes, quoted.end) : null)
-  return problem && `in the packet that the ICMP error quotes, ${problem}`
+  return problem && { text: `in the packet that the ICMP error quotes, ${problem.text}` }
 }
 
 function unfinishedProblem(
@@ -128,7 +136,9 @@ function unfinishedProblem(
     // The sum of a super-packet may leave out the length, which differs for each segment.
     const allowed = gsoSize > 0 ? [wanted, pseudoSum(p, bytes, 0)] : [wanted]
     if (!allowed.includes(field || 0xffff))
-      return `the unfinished ${protocolText(p)} checksum is ${hex(field)}, and must be ${hex(wanted)}: the sum of the pseudo-header alone, not complemented`
+      return wrongSum(
+        `the unfinished ${protocolText(p)} checksum is ${hex(field)}, and must be ${hex(wanted)}: the sum of the pseudo-header alone, not complemented`,
+      )
     putU16(finished, p.checksumAt, wanted)
   }
   putU16(finished, csumStart + csumOffset, ~sumBytes(finished, csumStart, p.end) & 0xffff || 0xffff)
@@ -154,7 +164,7 @@ export class PacketJudge {
 
   private fragmentProblem(p: PacketCursor, bytes: Buffer): Problem {
     if (p.moreFragments && (p.end - headerEnd(p)) % 8 !== 0)
-      return 'the length of a fragment before the last must be a multiple of 8'
+      return { text: 'the length of a fragment before the last must be a multiple of 8' }
     const { datagrams } = this
     const key = `${p.family} ${p.identification}`
     if (!datagrams.has(key)) datagrams.set(key, new Map())
@@ -171,10 +181,10 @@ export class PacketJudge {
       hasMore = part.p.moreFragments
     }
     datagrams.delete(key)
-    if (ends.size > 1) return 'the fragments of one datagram have different addresses'
+    if (ends.size > 1) return { text: 'the fragments of one datagram have different addresses' }
     const first = parts.get(0)!
     const whole = Buffer.concat([first.bytes.subarray(0, headerEnd(first.p)), ...data])
     const problem = transportProblem(first.p, whole, whole.length)
-    return problem && `after reassembly, ${problem}`
+    return problem && { text: `after reassembly, ${problem.text}` }
   }
 }

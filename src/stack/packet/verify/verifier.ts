@@ -47,6 +47,8 @@ class ModuleRecord {
   excuses = 0
   excusedUntil = 0
   blamed = 0
+  /** The direction and problem of the latest packet that was logged. */
+  reason: string | undefined
 }
 
 const isJudged = (q: AnyQueue): boolean =>
@@ -77,6 +79,10 @@ export class LinkVerifier implements StreamVerifier {
     return blamed === 0 ? {} : { 'wrong-packets': blamed }
   }
 
+  reason(read: AnyQueue): string | undefined {
+    return this.records.get(read)?.reason
+  }
+
   private recordOf(q: AnyQueue): ModuleRecord {
     const read = q.isRead ? q : q.other
     if (!this.records.has(read)) this.records.set(read, new ModuleRecord())
@@ -94,7 +100,7 @@ export class LinkVerifier implements StreamVerifier {
       if (mp.type !== M_DATA || from === undefined || !this.links.has(q.stream)) return put(q, mp)
       if (!isJudged(from) && !isJudged(q)) return put(q, mp)
       const packet = snapshotOf(mp, this.hasFramesAbove(q.isRead ? from.other : q))
-      const problem = judge.problemOf(packet)
+      const problem = judge.problemOf(packet)?.text ?? null
       if (isJudged(from)) this.leave(from, packet, problem)
       if (!isJudged(q)) return put(q, mp)
       const record = this.recordOf(q)
@@ -158,8 +164,9 @@ export class LinkVerifier implements StreamVerifier {
       remedy: 'fix the module; the event stream.wrong-packet shows a packet before and after it',
     })
     if (!Number.isInteger(Math.log10(++record.blamed))) return
+    record.reason = `going ${q.isRead ? 'up' : 'down'}: ${problem}`
     const lines = [
-      `${q.stream.name}/${label}: wrong packet ${record.blamed}, going ${q.isRead ? 'up' : 'down'}: ${problem}`,
+      `${q.stream.name}/${label}: wrong packet ${record.blamed}, ${record.reason}`,
       record.arrival && packetText('before', record.arrival.packet),
       after && packetText('after', after),
       problem !== SHARED_BYTES_CHANGED && ON_PURPOSE,
