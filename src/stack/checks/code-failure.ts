@@ -5,6 +5,7 @@ import { thrownMessage } from '../base/user-code.ts'
 import type { Deviations } from '../streams/health/deviations.ts'
 import type { ModuleFailure, ModuleFailures } from '../streams/health/failures.ts'
 import type { AnyQueue } from '../streams/module.ts'
+import type { EventCause } from '../streams/runtime.ts'
 import { KINDS, type KindName } from './kinds.ts'
 import { locationOfError } from './open-error.ts'
 import { HookRunner } from './runner.ts'
@@ -13,7 +14,7 @@ interface Recorder {
   readonly deviations: Deviations
   readonly counters: { 'module-faults': number }
   readonly failures: ModuleFailures
-  event(level: 'warn' | 'error', name: string, text: string): void
+  event(level: 'warn' | 'error', name: string, text: string, cause?: EventCause): void
 }
 
 export interface CodeFailure extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
@@ -48,8 +49,16 @@ export interface CodeFault extends Pick<ModuleFailure, 'module' | 'stream' | 're
 export const traceOf = (error: unknown): string =>
   (error instanceof Error && error.stack) || thrownMessage(error)
 
-/** @param text - for the log; null if the caller logs it, to limit the rate */
-export function recordFailure(runtime: Recorder, fault: CodeFault, text: string | null): void {
+/**
+ * @param text - for the log; null if the caller logs it, to limit the rate
+ * @param error - the thrown value, if the caller has it
+ */
+export function recordFailure(
+  runtime: Recorder,
+  fault: CodeFault,
+  text: string | null,
+  error: unknown = fault.reason,
+): void {
   const { kind, module, stream } = fault
   const noun = nounOf(kind)
   const hasSameName = runtime.failures
@@ -59,7 +68,7 @@ export function recordFailure(runtime: Recorder, fault: CodeFault, text: string 
   noteCodeFailure(runtime, { ...fault, noun: noun ?? 'module' }, hasSameName)
   listFailure(runtime, fault)
   if (text !== null)
-    runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text)
+    runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text, { error })
 }
 
 /**
@@ -80,7 +89,12 @@ export function checkResult(
       reason: thrownMessage(error),
       place: locationOfError(info, error),
     }
-    recordFailure(runtime, { ...failure, kind: 'plain', source: null }, `${info.name}: ${traceOf(error)}`)
+    recordFailure(
+      runtime,
+      { ...failure, kind: 'plain', source: null },
+      `${info.name}: ${traceOf(error)}`,
+      error,
+    )
   }).check(hook, result)
 }
 
@@ -147,12 +161,17 @@ export function recordInstanceFault(
   const failure = failureOf(q, error)
   const text = error instanceof Error ? traceOf(error) : `module ${q.info.name} failed: ${failure.reason}`
   const source = isListed ? q.info : null
-  recordFailure(q.stream.runtime, { ...failure, kind: 'plain', source }, `${q.holderName}${outcome}: ${text}`)
+  recordFailure(
+    q.stream.runtime,
+    { ...failure, kind: 'plain', source },
+    `${q.holderName}${outcome}: ${text}`,
+    error,
+  )
   return failure
 }
 
 /** Reports an exception of an instance that is closing. There is nothing left to stop, or to list. */
 export function reportCloseFault(q: AnyQueue, error: unknown, noun = 'module'): void {
   noteCodeFailure(q.stream.runtime, { ...failureOf(q, error), noun })
-  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${traceOf(error)}`)
+  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${traceOf(error)}`, { error })
 }

@@ -76,13 +76,22 @@ function unusedText(hooks: Hooks, { path, value, near }: UnusedMember): string {
   return `${text}; the hooks are ${Object.keys(hooks).join(', ')}; if your own code uses it, begin its name with _`
 }
 
+/** An error about a member of a definition that Putnext never uses. */
+export interface UnusedMemberError extends Error {
+  /** The member's key, by which a tool can find its line. */
+  readonly unusedMember: string
+}
+
+const withMember = (error: Error, { path }: UnusedMember): UnusedMemberError =>
+  Object.assign(error, { unusedMember: path.split('.').at(-1)! })
+
 /** @param ignored - the members that a `define…` function has made, and that the user has only copied */
 function strangerProblem(
   kind: DefinitionRules,
   hooks: Hooks,
   definition: object,
   ignored: readonly string[],
-): string | null {
+): string | UnusedMember | null {
   for (const member of unusedMembers(definition, hooks, knownKeys(kind), !!kind.isOpen)) {
     const { path, key, near, value, isMistake } = member
     if (ignored.includes(path)) continue
@@ -98,7 +107,7 @@ function strangerProblem(
     if (isIntendedAsPolicy(key, value) && !(key === 'onFault' && value === 'stop'))
       return `a ${kind.noun} has no setting "${key}", because it passes nothing after a failure`
     // A class may have methods for other callers, but none that looks like a hook.
-    if (isMistake || (isOwn && typeof value === 'function')) return unusedText(hooks, member)
+    if (isMistake || (isOwn && typeof value === 'function')) return member
   }
   return null
 }
@@ -123,7 +132,8 @@ export function checkDefinition(
     (kind.settings.includes('onFault') ? policyKeyProblem(definition) : null) ??
     strangerProblem(kind, hooks, definition, ignored) ??
     (lacks.length > 0 ? `it ${lacksText(lacks)}` : null)
-  if (problem !== null) throw refusal(kind, name, problem)
+  if (typeof problem === 'string') throw refusal(kind, name, problem)
+  if (problem !== null) throw withMember(refusal(kind, name, unusedText(hooks, problem)), problem)
 }
 
 /** The hooks and settings of a definition, also inherited ones. Each hook has the definition as its `this`. */
@@ -164,6 +174,7 @@ export function refuseUnusedHandlers(kind: Kind, definition: object, handlers: o
       // Services call a protocol's other functions, which may well be named `send`.
       (kind.hooks['start'] ? near !== null : isMistake || handlers.constructor === Object),
   )
-  if (unused !== undefined) throw resultError(definition, unusedText(kind.handlers!, unused))
+  if (unused !== undefined)
+    throw withMember(resultError(definition, unusedText(kind.handlers!, unused)), unused)
   soundHandlers.add(definition)
 }

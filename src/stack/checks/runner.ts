@@ -3,12 +3,13 @@
 import { isPromise } from '../base/is-promise.ts'
 import { resultError, thrownMessage } from '../base/user-code.ts'
 import type { Deviations } from '../streams/health/deviations.ts'
+import type { EventCause } from '../streams/runtime.ts'
 import { isFirstWarning } from './first-warning.ts'
 import { KINDS, type KindName, promiseRule } from './kinds.ts'
 
 interface Log {
   readonly deviations?: Deviations
-  event(level: 'warn', name: string, text: string): void
+  event(level: 'warn', name: string, text: string, cause?: EventCause): void
 }
 
 interface Named {
@@ -124,7 +125,7 @@ export class HookRunner<Definition extends Named = Named> {
   private warn(hook: string, text: string): boolean {
     const { name } = this.definition
     if (!isFirstWarning(this.log, name, hook)) return false
-    this.log.event('warn', 'module.async-hook', `${name}: ${text}`)
+    this.log.event('warn', 'module.async-hook', `${name}: ${text}`, { hook, problem: text })
     return true
   }
 }

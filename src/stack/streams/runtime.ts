@@ -39,6 +39,9 @@ const COUNTERS = declareCounters({
   'messages-reclaimed': TALLY,
 })
 
+/** The data behind an event about a user's code: a thrown value, or a hook and its problem. */
+export type EventCause = { readonly error: unknown } | { readonly hook: string; readonly problem: string }
+
 /** An event for the log, with its values. */
 export interface StackEvent {
   readonly at: Instant
@@ -46,6 +49,8 @@ export interface StackEvent {
   /** Dotted name, stable: `stream.module-fault`. */
   readonly name: string
   readonly text: string
+  /** Not enumerable, so that it stays behind when the event is printed or sent to another thread. @internal */
+  readonly cause?: EventCause
 }
 
 const EVENT_LEVELS: readonly StackEvent['level'][] = ['info', 'warn', 'error']
@@ -318,11 +323,16 @@ export class Runtime {
   }
 
   /** Reports an event to the listener. Not for the data path. */
-  event(level: StackEvent['level'], name: string, text: string): void {
+  event(level: StackEvent['level'], name: string, text: string): void
+  /** @internal */
+  event(level: StackEvent['level'], name: string, text: string, cause?: EventCause): void
+  event(level: StackEvent['level'], name: string, text: string, cause?: EventCause): void {
     if (!EVENT_LEVELS.includes(level) || typeof name !== 'string' || typeof text !== 'string')
       throw new TypeError(
         `runtime.event needs a level (${EVENT_LEVELS.join(', ')}), a name and a text, as in runtime.event('warn', 'mine.full', 'no room')`,
       )
-    callGuarded(() => this.onEvent({ at: this.clock.now(), level, name, text }))
+    const event = { at: this.clock.now(), level, name, text }
+    if (cause !== undefined) Object.defineProperty(event, 'cause', { value: cause })
+    callGuarded(() => this.onEvent(event))
   }
 }

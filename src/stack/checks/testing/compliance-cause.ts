@@ -1,4 +1,5 @@
 /** Looks for the mistake behind a broken rule, in the events and the remains of its case. */
+import { StackError } from '../../base/errors.ts'
 import { splitTrace } from '../../base/stack-trace.ts'
 import { seconds } from '../../base/time.ts'
 import type { Timer, Timers } from '../../base/timers.ts'
@@ -6,6 +7,7 @@ import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, typeName } from '../../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../../streams/module.ts'
+import { traceOf } from '../code-failure.ts'
 import type { ModuleSupervisor } from '../module-supervisor.ts'
 import { locationInStack } from '../stack-frames.ts'
 import type { Bench } from './compliance-bench.ts'
@@ -16,7 +18,7 @@ import type { TestRuntime } from './runtime.ts'
 const LONGEST_DELAY = seconds(10)
 /** The last result of {@link unservedQueue} for each module. */
 const unserved = new WeakMap<AnyModule, ModuleMistake>()
-const FAULTS = ['stream.module-fault', 'stream.close-fault']
+const FAULTS = ['stream.module-fault', 'stream.close-fault', 'module.async-hook']
 export const KEPT_VIEW = 'Finish all writes before putnext or freemsg, and keep no view of mp.bytes'
 
 /** @param stack - an error with its name, as `error.stack` has it */
@@ -30,16 +32,15 @@ export function thrownText(stack: string): string {
  * @returns the first exception or asynchronous hook of the module; null if there was none
  */
 export function faultOf({ events }: TestRuntime, details?: () => string): ModuleMistake | null {
-  const event = events.find(({ name }) => name === 'module.async-hook' || FAULTS.includes(name))
-  if (event === undefined) return null
-  // The text begins with the name of the module or its queue.
-  const text = event.text.slice(event.text.indexOf(': ') + 2)
-  if (event.name === 'module.async-hook')
-    return new ModuleMistake(text, { procedure: /^"(\w+)"/.exec(text)?.[1] ?? '' })
-  if (event.name === 'stream.close-fault')
+  const { name, cause } = events.find(one => one.cause !== undefined && FAULTS.includes(one.name)) ?? {}
+  if (cause === undefined) return null
+  if ('hook' in cause) return new ModuleMistake(cause.problem, { procedure: cause.hook })
+  const text = traceOf(cause.error)
+  if (name === 'stream.close-fault')
     return new ModuleMistake(`"close" threw: ${thrownText(text)}`, { procedure: 'close' })
   // The errors of Putnext's calls say what to do.
-  const reason = text.startsWith('StackError: ') ? thrownText(text) : `the module threw: ${thrownText(text)}`
+  const reason =
+    cause.error instanceof StackError ? thrownText(text) : `the module threw: ${thrownText(text)}`
   return new ModuleMistake(reason, { place: locationInStack(text), details: details?.() })
 }
 

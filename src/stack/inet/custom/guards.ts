@@ -32,6 +32,7 @@ export function protocolFault(
     runtime,
     { ...fault, source: isRunning ? definition : null },
     `${module} threw: ${traceOf(cause)}`,
+    cause,
   )
   return new StackError('ERR_MODULE_FAULT', withLocation(`${module} failed: ${reason}`, place), { cause })
 }

@@ -4,6 +4,7 @@ import { relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { syntaxReport } from '../../../node/modules/load-errors.ts'
 import { stackOf } from '../../../stack/base/stack-trace.ts'
+import type { UnusedMemberError } from '../../../stack/checks/definition.ts'
 import type { CodeMistake } from '../../timeline/answers.ts'
 
 /** Lines that are shown before and after the wrong one. */
@@ -64,11 +65,11 @@ function describe(text: string, hint: string | undefined, location: SourceLine |
 export const failureMistake = (text: string, files: readonly string[]): CodeMistake =>
   describe(text, undefined, firstLocation(text, sourcesOf(files)))
 
-/** The line of a member of a definition that nothing uses. The text quotes its name. */
-function hookLocation(text: string, files: readonly string[]) {
-  const name = /Putnext never \w+ "(?:\w+\.)*(\w+)"/.exec(text)?.[1]
+/** The line of a member of a definition that nothing uses. @param chain - an error and its causes */
+function hookLocation(chain: readonly unknown[], files: readonly string[]) {
+  const name = chain.map(error => (error as Partial<UnusedMemberError> | null)?.unusedMember).find(Boolean)
   if (name === undefined) return undefined
-  const definition = new RegExp(`(?:^|[{,])\\s*${name}\\s*[(:,]`)
+  const definition = new RegExp(`(?:^|[{,])\\s*${RegExp.escape(name)}\\s*[(:,]`)
   const sources = sourcesOf(files).map(one => ({
     ...one,
     line: one.lines.findIndex(row => definition.test(row)) + 1,
@@ -102,7 +103,7 @@ export function startMistake(error: unknown, files: readonly string[]): CodeMist
   return describe(
     text,
     (error as { hint?: string } | null)?.hint,
-    hookLocation(text, files) ?? location ?? exportLocation(text, sources),
+    hookLocation(chain, files) ?? location ?? exportLocation(text, sources),
   )
 }
 
