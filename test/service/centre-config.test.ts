@@ -5,7 +5,7 @@ import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { World } from '../../src/entry/sim.ts'
-import { mistakesOf, restartKeysOf } from '../../src/features/centre/file-mistakes.ts'
+import { findMistakes, restartKeysOf } from '../../src/features/centre/file-mistakes.ts'
 import { type ChangeAnswer, openConfig } from '../../src/features/centre/service/config/part.ts'
 import type { Labels, NodeFile } from '../../src/features/centre/service/protocol/messages.ts'
 import type { CentreContext, ConfigPart, KnownNode } from '../../src/features/centre/service/server/parts.ts'
@@ -24,9 +24,9 @@ async function open(): Promise<void> {
     ...{ host: world.node('router'), store, signal: new AbortController().signal, nodes },
     restartKeysOf: restartKeysOf.bind(null, FEATURES),
     reassign: () => {},
-    mistakesOf: (file: NodeFile) => {
+    findMistakes: (file: NodeFile) => {
       checkCount++
-      return mistakesOf(FEATURES, file)
+      return findMistakes(FEATURES, file)
     },
   }
   part = await world.until(openConfig(context as unknown as CentreContext, name => name === 'greeter'))
@@ -160,6 +160,12 @@ describe('bad changes are refused, and leave no trace', () => {
     addNode('n2', {}, { services: ['echo'] })
     await expect(apply(document)).rejects.toThrow(message)
     expect((await world.until(store.list('centre/'))).values).toEqual([])
+  })
+
+  it('for a local key that no node file can have', async () => {
+    await expect(run('local', { target: 'site=berlin', keys: ['limits.tll'] })).rejects.toThrow(
+      'unknown key "tll"',
+    )
   })
 
   it('but values that only a node completes are accepted', async () => {

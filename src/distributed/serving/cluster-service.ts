@@ -1,5 +1,6 @@
 /** Declares a service that uses what the features `cluster` and `centre` add to its context. */
 
+import type { FileMistake } from '../../node/config/yaml-reader.ts'
 import type {
   NodeOutline,
   OptionProblem,
@@ -27,6 +28,8 @@ export interface ClusterServiceContext extends ServiceContext {
   /** Loads the checks for the files of other nodes: their mistakes, and the changes that need a restart. They read no disk. */
   loadFileCheck(): Promise<{
     mistakesOf(file: unknown): readonly string[]
+    /** @internal */
+    findMistakes(file: unknown): readonly FileMistake[]
     restartKeysOf(before: unknown, after: unknown): readonly string[]
     restartedServicesOf?(before: unknown, after: unknown): readonly string[]
   }>

@@ -4,24 +4,25 @@ import { checkNodeConfig } from '../../node/config/config.ts'
 import { rulesOf } from '../../node/config/filter.ts'
 import { loneKeyLines } from '../../node/config/impair-entries.ts'
 import { validNodeConfig } from '../../node/config/meaning.ts'
-import { ConfigError, keyedText } from '../../node/config/yaml-reader.ts'
+import { ConfigError, type FileMistake, keyedText } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
 import { kernelSideMistakes } from '../../node/links/kernel-side.ts'
 import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
 import { changedKeys, restartedServices } from './managed/live-keys.ts'
 
-/** @returns one line for each mistake, which begins with its key */
-export function mistakesOf(features: Features, file: unknown): string[] {
+/** Returns the mistakes that `node run --dry-run` finds without the node's disk. */
+export function findMistakes(features: Features, file: unknown): FileMistake[] {
   try {
     const config = checkNodeConfig(features, file)
     const { filter } = config
     if (filter !== undefined && filter.file === undefined) readCommands(...rulesOf(filter, '.'))
-    return kernelSideMistakes(config)
+    return kernelSideMistakes(config).map(text => ({ text }))
   } catch (error) {
-    if (!(error instanceof ConfigError)) return [`filter: ${(error as Error).message}`]
-    const lines = error.problems.map(keyedText)
+    if (!(error instanceof ConfigError)) return [{ text: `filter: ${(error as Error).message}` }]
+    const mistakes = error.problems.map(problem => ({ text: keyedText(problem), kind: problem.kind }))
     // A list of modules is never merged with another, so this is a mistake also in a file that lacks keys.
-    return validNodeConfig(features, file) === null ? [...lines, ...loneKeyLines(file)] : lines
+    const lone = validNodeConfig(features, file) === null ? loneKeyLines(file) : []
+    return [...mistakes, ...lone.map(text => ({ text }))]
   }
 }
 
@@ -38,7 +39,8 @@ export function restartedServicesOf(features: Features, before: unknown, after: 
 }
 
 export const fileChecks = (features: Features) => ({
-  mistakesOf: mistakesOf.bind(null, features),
+  mistakesOf: (file: unknown) => findMistakes(features, file).map(({ text }) => text),
+  findMistakes: findMistakes.bind(null, features),
   restartKeysOf: restartKeysOf.bind(null, features),
   restartedServicesOf: restartedServicesOf.bind(null, features),
 })

@@ -21,6 +21,9 @@ import { type KeyPath as ConfigPath, findMisplaced, knownKeys, unknownKeys } fro
 import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
 import { plainValue, readValues } from './yaml-values.ts'
 
+/** A key is missing, or the schema does not have it. */
+type KeyProblem = 'missing-key' | 'unknown-key'
+
 /** An error in a configuration file, with its position. */
 export interface ConfigProblem {
   /** Line number, from 1. */
@@ -29,6 +32,15 @@ export interface ConfigProblem {
   /** Key path such as `nodes.n1.mtu`; '' for the whole file. */
   readonly where: string
   readonly message: string
+  /** @internal */
+  readonly kind?: KeyProblem
+}
+
+/** A problem of a configuration that has no file. */
+export interface FileMistake {
+  /** One line, which begins with the key. */
+  readonly text: string
+  readonly kind?: KeyProblem | undefined
 }
 
 /** Stands for the file's name if a program gave an object. Its text is generated, so a position would not help. */
@@ -189,7 +201,10 @@ export class ConfigFile {
     const isMisplaced = listed.some(path => findMisplaced(schema, this.value, path) !== null)
     const problems = distinct([
       ...issues.slice(0, PROBLEMS_MAX).flatMap(issue => this.problemsOf(issue, schema)),
-      ...(isMisplaced ? [] : listed).map(path => this.problem(path, unknownKeyText(whole, path), true)),
+      ...(isMisplaced ? [] : listed).map(path => ({
+        ...this.problem(path, unknownKeyText(whole, path), true),
+        ...unknownKeyKind(whole, path),
+      })),
     ])
     throw new ConfigError(this.name, problems, Math.max(issues.length, unknown.length) - PROBLEMS_MAX)
   }
@@ -213,7 +228,9 @@ export class ConfigFile {
       const depth = above.length + issue.path!.indexOf(list)
       return [this.problem(path.slice(0, depth), notAListText(list.input as unknown[]))]
     }
-    return [this.problem(path, messageOf(issue, path, schema), isAtKey(issue))]
+    const problem = this.problem(path, messageOf(issue, path, schema), isAtKey(issue))
+    if (isStrayKey(issue)) return [{ ...problem, ...unknownKeyKind(schema, path) }]
+    return [isMissingKey(issue) ? { ...problem, kind: 'missing-key' } : problem]
   }
 }
 
@@ -265,12 +282,19 @@ const isMissing = ({ expected, received }: v.BaseIssue<unknown>): boolean =>
 const isOfKey = (issue: v.BaseIssue<unknown>): boolean => issue.expected === 'never' || isMissing(issue)
 
 const isAtKey = ({ path }: v.BaseIssue<unknown>): boolean => path?.at(-1)?.origin === 'key'
+const isStrayKey = (issue: v.BaseIssue<unknown>): boolean =>
+  issue.kind === 'schema' && isAtKey(issue) && issue.expected === 'never'
+const isMissingKey = (issue: v.BaseIssue<unknown>): boolean =>
+  issue.kind === 'schema' && (isAtKey(issue) || issue.received === 'undefined')
+
+/** A key of another form, as that of a segment on a link, is not unknown. */
+const unknownKeyKind = (schema: v.GenericSchema, path: ConfigPath): Pick<ConfigProblem, 'kind'> =>
+  knownKeys(schema, path.slice(0, -1)).includes(String(path.at(-1))) ? {} : { kind: 'unknown-key' }
 
 /** Words an issue for someone who writes YAML. @param path - of the issue, from the root of `schema` */
 export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema: v.GenericSchema): string {
-  if (issue.kind === 'schema' && isAtKey(issue))
-    return issue.expected === 'never' ? unknownKeyText(schema, path) : `the key ${path.at(-1)} is missing`
-  if (issue.kind === 'schema' && issue.received === 'undefined') return `the key ${path.at(-1)} is missing`
+  if (isStrayKey(issue)) return unknownKeyText(schema, path)
+  if (isMissingKey(issue)) return `the key ${path.at(-1)} is missing`
   if (issue.received === 'null' && (issue.expected === 'Object' || issue.expected === 'Array'))
     return 'is empty: write its entries below it, indented, or leave it out'
   if (issue.kind === 'schema' && issue.expected !== null) {

@@ -90,7 +90,7 @@ class CentreConfiguration implements ConfigPart {
       hasPackage,
       restartKeysOf: (before, after) => context.restartKeysOf(before, after),
       restartedServicesOf: (before, after) => context.restartedServicesOf?.(before, after) ?? [],
-      mistakesOf: file => context.mistakesOf(file),
+      findMistakes: file => context.findMistakes(file),
       pause: () => delay(context.host.runtime, 0),
     }
     this.adopt(ledger)

@@ -1,5 +1,6 @@
 /** Finds the nodes that a change reaches, and refuses a change that would give any node a file with mistakes. */
 
+import type { FileMistake } from '../../../../node/config/yaml-reader.ts'
 import type { Features } from '../../../../node/features.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { NodeFile } from '../protocol/messages.ts'
@@ -20,7 +21,7 @@ const [MISTAKES_MAX, REFUSING_MAX] = [10, 4]
 
 export interface ChangeChecks {
   readonly features: Features
-  mistakesOf(file: NodeFile): readonly string[]
+  findMistakes(file: NodeFile): readonly FileMistake[]
   hasPackage(name: string): boolean
   /** Returns the differing keys that a running node cannot apply, as `arena.size` or `links`. */
   restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
@@ -57,10 +58,10 @@ function refuse(problems: ReadonlyMap<string, readonly string[]>, isPartial = fa
   })
 }
 
-const missingPackages = (file: NodeFile, checks: ChangeChecks): string[] =>
+const missingPackages = (file: NodeFile, checks: ChangeChecks): FileMistake[] =>
   packagesIn(file)
     .filter(name => !checks.hasPackage(name))
-    .map(name => `the centre has no package ${name}; add it with "putnext upgrade start"`)
+    .map(name => ({ text: `the centre has no package ${name}; add it with "putnext upgrade start"` }))
 
 /** Returns a driver that takes the given keys of a link. */
 const driverFor = (link: ValueTree): string =>
@@ -76,28 +77,26 @@ const driverFor = (link: ValueTree): string =>
  * Finds values that no node could accept, whatever its own file and its other groups add. The sample file has no name,
  * so its check ends before it compares keys with each other; missing keys may still come from elsewhere.
  */
-function problemsAlone(values: NodeFile, checks: ChangeChecks): string[] {
+function problemsAlone(values: NodeFile, checks: ChangeChecks): FileMistake[] {
   const links = Object.entries(isTree(values['links']) ? values['links'] : {}).flatMap(([name, link]) =>
     isTree(link) ? { name, driver: driverFor(link) } : [],
   )
   const own = { version: 1, links, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
   const file = nodeFileOf(checks.features, own, { values, local: [] })
   // Most values are complete, and a file without mistakes is checked much faster.
-  const isComplete = checks.mistakesOf({ ...file, name: 'sample' }).length === 0
-  const problems = isComplete
-    ? []
-    : checks.mistakesOf(file).filter(problem => !/the key \S+ is missing/.test(problem))
+  const isComplete = checks.findMistakes({ ...file, name: 'sample' }).length === 0
+  const problems = isComplete ? [] : checks.findMistakes(file).filter(({ kind }) => kind !== 'missing-key')
   // Rules are read only in a file without other mistakes.
   if (!isComplete && problems.length === 0 && typeof file['filter'] === 'string')
-    problems.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
+    problems.push(...checks.findMistakes({ version: 1, name: 'sample', filter: file['filter'] }))
   return [...problems, ...missingPackages(file, checks)]
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` for a key that no node file can have */
 export function checkKey(key: string, checks: ChangeChecks): void {
   const values = withValue({}, parseKey(key), true) as NodeFile
-  const unknown = problemsAlone(values, checks).find(problem => problem.includes('unknown key'))
-  if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', unknown)
+  const unknown = problemsAlone(values, checks).find(({ kind }) => kind === 'unknown-key')
+  if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', unknown.text)
 }
 
 /** Checks the values of each target by themselves, equal ones only once. @throws StackError `ERR_BAD_CONFIG` */
@@ -110,7 +109,7 @@ export async function checkValues(
   for (const target of targets) {
     const { values = {} } = resolver.layerOf(target)
     if (done.size === done.add(JSON.stringify(values)).size) continue
-    refuse(new Map(problemsAlone(values, checks).map(one => [one, [targetText(target)]])))
+    refuse(new Map(problemsAlone(values, checks).map(({ text }) => [text, [targetText(target)]])))
     if (done.size % CHECKS_PER_TURN === 0) await checks.pause()
   }
 }
@@ -162,7 +161,7 @@ export const fileEdits = (a: NodeFile, b: NodeFile) =>
 
 function problemsWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
   const file = nodeFileOf(checks.features, own, values)
-  return [...checks.mistakesOf(file), ...missingPackages(file, checks)]
+  return [...checks.findMistakes(file), ...missingPackages(file, checks)].map(({ text }) => text)
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` with the mistakes and their nodes */

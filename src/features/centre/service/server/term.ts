@@ -26,7 +26,7 @@ export interface TermCounters extends TableCounters {
 }
 
 export type TermContext = MachinesContext &
-  Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'restartedServicesOf' | 'keys' | 'outside'>
+  Pick<CentreContext, 'findMistakes' | 'restartKeysOf' | 'restartedServicesOf' | 'keys' | 'outside'>
 
 export class CentreTerm {
   readonly table: NodeTable
@@ -80,7 +80,7 @@ export class CentreTerm {
       reassign: names => table.reassign(names),
       watchClosely: names => table.watchClosely(names),
       assignmentOf: node => table.assignments.of(node).assignment,
-      mistakesOf: context.mistakesOf,
+      findMistakes: context.findMistakes,
       restartKeysOf: context.restartKeysOf,
       restartedServicesOf: context.restartedServicesOf,
       keys: context.keys,
