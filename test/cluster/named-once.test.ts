@@ -5,8 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { refused } from '../../src/distributed/rpc/outcome.ts'
 import { noStore } from '../../src/distributed/store/client/lazy-store.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { inStoreWording } from '../../src/distributed/store/client/unanswered.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { InprocLab, parseLab } from '../../src/entry/lab.ts'
 import { parseNodeConfig } from '../../src/entry/node.ts'
@@ -46,11 +48,20 @@ describe('a node file', () => {
 })
 
 it.each([
-  ['the store cannot be reached at 10.0.0.1', 'the store cannot be reached at 10.0.0.1'],
-  ['no member leads', 'the store cannot be reached: no member leads'],
-])('the warning for "%s" says once that the store cannot be reached', (message, text) => {
+  [
+    inStoreWording(
+      refused('ERR_CONN_REFUSED', 'connect', {
+        server: 'cannot be reached at 10.0.0.1',
+        isUnreachable: true,
+      }),
+      'read',
+    ),
+    'the store cannot be reached at 10.0.0.1',
+  ],
+  [new Error('no member leads'), 'the store cannot be reached: no member leads'],
+])('the warning for "%s" says once that the store cannot be reached', (error, text) => {
   const event = vi.fn()
-  noStore({ event } as never, 'no-store')(new Error(message))
+  noStore({ event } as never, 'no-store')(error)
   expect(event).toHaveBeenCalledWith('warn', 'no-store', text)
 })
 

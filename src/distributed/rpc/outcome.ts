@@ -1,6 +1,6 @@
 /** How a call failed. Unlike with a local call, the caller must know whether the failed call may have run. */
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../stack/base/errors.ts'
-import { RECORD_FAULTS, type RecordFault } from './channel/record-mark.ts'
+import { RECORD_FAULTS, type RecordFault, recordFaultText } from './channel/record-mark.ts'
 import type { ReplyHeader } from './message.ts'
 import {
   AUTH_BADCRED,
@@ -25,11 +25,19 @@ import { XdrError } from './xdr/index.ts'
 export type RpcOutcome = 'refused' | 'unknown' | 'answered'
 
 /** Why a call failed: a whole clause, or one whose subject is the server and is left out. A detail follows it. */
-export type FailureReason = string | { readonly server: string; readonly detail?: string }
+export type FailureReason =
+  | string
+  | {
+      readonly server: string
+      readonly detail?: string
+      readonly isUnreachable?: true
+      /** The name that a client has given to the server. */
+      readonly subject?: string
+    }
 
 function reasonText(reason: FailureReason, server = 'the server'): string {
   if (typeof reason === 'string') return reason
-  return `${server} ${reason.server}${reason.detail === undefined ? '' : `: ${reason.detail}`}`
+  return `${reason.subject ?? server} ${reason.server}${reason.detail === undefined ? '' : `: ${reason.detail}`}`
 }
 
 interface RpcErrorOptions extends StackErrorOptions {
@@ -83,6 +91,11 @@ export class RpcError extends StackError {
   /** Why the server has denied the call, or why it cannot be reached. @internal */
   get detail(): string | undefined {
     return typeof this.#reason === 'string' ? undefined : this.#reason.detail
+  }
+
+  /** Whether no connection to the server could be made. @internal */
+  get isUnreachable(): boolean {
+    return typeof this.#reason !== 'string' && this.#reason.isUnreachable === true
   }
 
   /** The message without the procedure, for a client that has its own name for the server. @internal */
@@ -151,10 +164,10 @@ function hintOf(code: ErrorCode, cause: unknown): string {
   return cause instanceof StackError && cause.code === 'ERR_CONN_REFUSED' ? NOBODY : AGAIN
 }
 
-/** Returns the record fault that made rpcmod end a connection, parsed from the error message `rpcmod: FAULT`. */
+/** Returns the record fault that made rpcmod end a connection. */
 function recordFault(cause: unknown): RecordFault | null {
   if (!(cause instanceof StackError) || cause.code !== 'ERR_PROTOCOL') return null
-  return RECORD_FAULTS.find(fault => cause.message === `rpcmod: ${fault}`) ?? null
+  return RECORD_FAULTS.find(fault => cause.message === recordFaultText(fault)) ?? null
 }
 
 /** The error that a reply's status stands for. @param reply - not a success */

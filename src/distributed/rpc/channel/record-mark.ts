@@ -49,6 +49,9 @@ export const RECORD_FAULTS = [
 
 export type RecordFault = (typeof RECORD_FAULTS)[number]
 
+/** Encodes a fault for an M_ERROR, which holds only a code and a text. */
+export const recordFaultText = (fault: RecordFault): string => `rpcmod: ${fault}`
+
 export interface RecordLimits {
   /** Maximum record size in bytes, excluding marks. Default: 4 MiB. */
   readonly maxRecordBytes?: number

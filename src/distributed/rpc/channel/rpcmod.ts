@@ -38,6 +38,7 @@ import {
   type RecordFault,
   type RecordLimits,
   RecordSplitter,
+  recordFaultText,
 } from './record-mark.ts'
 
 const COUNTERS = declareCounters({
@@ -222,7 +223,7 @@ function fail(q: Queue<Rpcmod>, fault: RecordFault): void {
   state.broken = true
   account(state)
   state.counters[fault]++
-  const error = makeError(stream.runtime.arena, RECORD_FAULT_CODE, `rpcmod: ${fault}`)
+  const error = makeError(stream.runtime.arena, RECORD_FAULT_CODE, recordFaultText(fault))
   if (error !== null) putnext(q, error)
 }
 

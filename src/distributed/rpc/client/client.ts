@@ -157,7 +157,8 @@ export class RpcClient implements RpcCaller {
       this.close()
       if (error instanceof RpcError || !(error instanceof StackError)) throw error
       const at = this.place === '' ? '' : ` at ${this.place}`
-      throw refused(error.code, 'connect', { server: `cannot be reached${at}`, detail: error.message }, error)
+      const reason = { server: `cannot be reached${at}`, detail: error.message, isUnreachable: true } as const
+      throw refused(error.code, 'connect', reason, error)
     }
   }
 

@@ -214,7 +214,8 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   private failUnreachable(error: StackError): void {
-    this.failWaiting(error.code, { server: 'cannot be reached', detail: error.message }, error)
+    const reason = { server: 'cannot be reached', detail: error.message, isUnreachable: true } as const
+    this.failWaiting(error.code, reason, error)
   }
 
   private failWaiting(code: StackError['code'], why: FailureReason, cause: unknown): void {

@@ -2,6 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
+import { RpcError } from '../../rpc/outcome.ts'
 import { type StoreApi, StoreClient } from './client.ts'
 import { connectStore, type StoreConnectOptions } from './remote.ts'
 import { isUnavailable } from './unavailable.ts'
@@ -75,9 +76,11 @@ export const storeAt = (
 export const noStore =
   (runtime: SocketHost['runtime'], event: string) =>
   (error: unknown): void => {
-    const { message } = error as Error
-    const words = 'the store cannot be reached'
-    runtime.event('warn', event, message.startsWith(words) ? message : `${words}: ${message}`)
+    const isUnreachable = error instanceof RpcError && error.isUnreachable
+    const text = isUnreachable
+      ? error.why('the store')
+      : `the store cannot be reached: ${(error as Error).message}`
+    runtime.event('warn', event, text)
   }
 
 /** A node's single client for a store, shared by its services. */

@@ -107,7 +107,7 @@ export function inStoreWording(error: unknown, asked: AskedFor, wording = STORE_
 }
 
 function reword(error: RpcError, asked: AskedFor, wording: GroupWording): RpcError {
-  const { outcome, code, status, fault, versions, cause, mayHaveRun } = error
+  const { outcome, code, status, fault, versions, cause, mayHaveRun, reason: given } = error
   const reason = error.why(wording.theGroup)
   const message = outcome === 'unknown' ? `${wording.theGroup} did not answer: ${reason}` : reason
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
@@ -123,6 +123,9 @@ function reword(error: RpcError, asked: AskedFor, wording: GroupWording): RpcErr
     versions,
     hint,
     mayHaveRun,
+    ...(typeof given !== 'string' &&
+      given.isUnreachable &&
+      outcome !== 'unknown' && { reason: { subject: wording.theGroup, ...given } }),
     ...(cause === undefined ? {} : { cause }),
   })
 }
