@@ -395,6 +395,15 @@ const ADDONS_HINT = 'start Node with --allow-addons, or without --permission'
 const NOT_EXECUTABLE = /failed to map segment|Operation not permitted/
 const NOEXEC_HINT = 'install Putnext on a file system that is not mounted with noexec'
 
+/** No binary of the shim exists for this system. The message has the hint too, since many callers show nothing else. */
+export class ShimNotFound extends StackError {
+  static readonly REASON = 'no native addon found'
+
+  constructor(hint: string) {
+    super('ERR_SHIM_MISSING', `${ShimNotFound.REASON}; ${hint}`, { hint })
+  }
+}
+
 /**
  * Loads the shim.
  * @param root - the package's directory, ending in a slash
@@ -426,7 +435,7 @@ export function loadShim(root: string = PACKAGE_ROOT): Shim {
       cause = error
     }
   }
-  if (found === '') throw new StackError('ERR_SHIM_MISSING', `no native addon found; ${hint}`, { hint })
+  if (found === '') throw new ShimNotFound(hint)
   const reason = (cause as Error).message
   const remedy = NOT_EXECUTABLE.test(reason) ? NOEXEC_HINT : hint
   const text = reason.includes(found) ? reason : `${found}: ${reason}`

@@ -29,7 +29,7 @@ import { PROC_UNAVAIL } from '../../../distributed/rpc/status.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { type KernelHost, kernelHost } from '../../../stack/kernel/index.ts'
 import { Mounting } from '../service/procedures/mounting.ts'
-import type { Exports } from '../service/protocol/mount3-types.ts'
+import { type Exports, Mountstat3 } from '../service/protocol/mount3-types.ts'
 import { NfsServer } from '../service/server.ts'
 
 const program = { commands: COMMANDS, groups: GROUPS, internal: [] }
@@ -212,6 +212,18 @@ describe('fs', () => {
     expect(await fs(['cat', `${url}/data/x`])).toMatchObject({ code: 0, stdout: 'text' })
     expect((await fs(['cat', `${url}/else/x`])).code).toBe(1)
     expect(spy).toHaveBeenCalled()
+  })
+
+  it.each<[Awaited<ReturnType<Mounting['mnt']>>, RegExp]>([
+    [{ fhsStatus: Mountstat3.MNT3ERR_ACCES }, /not for you: the server [^/]*\n$/],
+    [
+      { fhsStatus: Mountstat3.MNT3_OK, mountinfo: { fhandle: new Uint8Array(8), authFlavors: [6] } },
+      /not for you: the server wants other credentials than AUTH_SYS\n$/,
+    ],
+  ])('mount-info says why an export is refused, without repeating its path: %#', async (answer, text) => {
+    const spy = vi.spyOn(Mounting.prototype, 'mnt').mockImplementation(() => answer as never)
+    onTestFinished(() => spy.mockRestore())
+    expect((await fs(['mount-info', url])).stdout).toMatch(text)
   })
 
   it('cp finds its place as cp(1) does', async () => {

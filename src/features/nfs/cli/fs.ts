@@ -6,7 +6,7 @@ import { tableText } from '../../../stack/base/text/table.ts'
 import { dateAndTime } from '../../../stack/base/text/timestamp.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { inLine } from '../../shared/cli/remote/node-store.ts'
-import { endsWith, FilesError, isStatus, withChange } from '../client/failure.ts'
+import { endsWith, FilesError, isStatus, UnsupportedCredentials, withChange } from '../client/failure.ts'
 import type { FileEntry, FileStat, Files, FileType } from '../client/index.ts'
 import { FileServers } from './fs-server.ts'
 
@@ -171,9 +171,10 @@ export const fsMountInfo: CommandRun = invocation =>
     const exports = await Promise.all(
       (await files.exports()).map(async ({ path, hosts }) => {
         const found = await files.space(path).catch((error: StackError) => {
+          if (error instanceof FilesError || error instanceof UnsupportedCredentials) return error.reason
           // A server that has stopped answering has refused nothing.
-          if (!(error instanceof FilesError) && !REFUSALS.includes(error.code)) throw error
-          return error.message.replace(`${path}: `, '')
+          if (!REFUSALS.includes(error.code)) throw error
+          return error.message
         })
         return typeof found === 'string' ? { path, hosts, refused: found } : { path, hosts, ...found }
       }),

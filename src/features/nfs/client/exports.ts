@@ -4,7 +4,7 @@ import { RpcError } from '../../../distributed/rpc/outcome.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { Mountstat3 } from '../service/protocol/mount3-types.ts'
 import { fromWireName, toWireName } from '../service/protocol/names.ts'
-import { FilesError, isStatus } from './failure.ts'
+import { FilesError, isStatus, UnsupportedCredentials } from './failure.ts'
 import { pathNames } from './nfs-url.ts'
 import type { ServerLink } from './server-link.ts'
 import { Volume } from './volume.ts'
@@ -121,9 +121,7 @@ export class Exports {
     if (answer.fhsStatus !== Mountstat3.MNT3_OK) throw new FilesError(answer.fhsStatus, name)
     const { fhandle, authFlavors } = answer.mountinfo
     if (authFlavors.length > 0 && !authFlavors.some(flavor => flavor === AUTH_SYS || flavor === AUTH_NONE))
-      throw new StackError('ERR_NOT_SUPPORTED', `${name}: the server wants other credentials than AUTH_SYS`, {
-        hint: 'allow "sec=sys" for this export on the server',
-      })
+      throw new UnsupportedCredentials(name)
     return Volume.open(name, { data: fhandle }, await this.link.caller(), this.link.options.hasAcls)
   }
 }

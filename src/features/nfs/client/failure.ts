@@ -96,19 +96,36 @@ export class FilesError extends StackError {
   readonly status: StatusName | null
   /** The path that the failed call named. */
   readonly path: string
+  readonly #reason: string
 
   /** @param other - a more specific message and hint than the status's default */
   constructor(status: number, path: string, other?: { readonly text: string; readonly hint: string }) {
     const [code, usual, advice] = MEANINGS[status] ?? ['ERR_HOST', 'the server failed']
     const { text, hint } = other ?? { text: usual, hint: advice }
     const name = nameOf(status)
-    super(
-      code,
-      `${path}: ${text}${name === null ? ` (status ${status})` : ''}`,
-      hint === undefined ? {} : { hint },
-    )
+    const reason = name === null ? `${text} (status ${status})` : text
+    super(code, `${path}: ${reason}`, hint === undefined ? {} : { hint })
     this.status = name
     this.path = path
+    this.#reason = reason
+  }
+
+  /** The message without the path. @internal */
+  get reason(): string {
+    return this.#reason
+  }
+}
+
+/** An export accepts none of the credentials that this client can send. */
+export class UnsupportedCredentials extends StackError {
+  readonly reason: string
+
+  constructor(name: string) {
+    const reason = 'the server wants other credentials than AUTH_SYS'
+    super('ERR_NOT_SUPPORTED', `${name}: ${reason}`, {
+      hint: 'allow "sec=sys" for this export on the server',
+    })
+    this.reason = reason
   }
 }
 

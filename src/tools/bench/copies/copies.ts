@@ -22,7 +22,7 @@ import { workData } from '../end/work-data.ts'
 import { requireSameDigest } from '../harness/arrival.ts'
 import type { Arm, LoadTimes } from '../harness/harness.ts'
 import { describeMachine } from '../harness/machine.ts'
-import { buildPeers, type PeerBuild } from '../harness/peers.ts'
+import { buildPeers, type PeerBuild, PeerFailure } from '../harness/peers.ts'
 import { describePlacement } from '../harness/placement.ts'
 import { measure, type PlannedScenario, type RoundOptions, type SharedArm } from '../harness/rounds.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
@@ -460,7 +460,7 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
     // A failing port, arm file or offer of the kernel does not invalidate the results of the other arms.
     if (id in ARM_TEXTS && !(id in LINUX_WORK) && id !== 'a' && id !== 'b')
       throw new StackError(cause.code, `${armName(id)}: ${cause.message}`, { cause })
-    const why = cause.message.split('\n')[0]!.replace(/^copy-work .* --way=\w+: /, '')
+    const [why] = (cause instanceof PeerFailure ? cause.reason : cause.message).split('\n')
     beside.missing.push({ ...missingArm(id, `it failed: ${why}`), hasFailed: true })
   }
   const startSeconds = isC

@@ -169,6 +169,8 @@ describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
   })
 
   it('what the peer refuses is told in its own words', async () => {
-    await expect(load({ bytes: 3 })).rejects.toThrow(/--bytes must be a number from 8/)
+    const refused = load({ bytes: 3 })
+    await expect(refused).rejects.toThrow(/--bytes must be a number from 8/)
+    await expect(refused).rejects.toMatchObject({ reason: expect.not.stringContaining('--window=64') })
   })
 })

@@ -150,6 +150,17 @@ export async function outputIn(
   throw new StackError('ERR_HOST', `${command} ${ending}${output && `: ${output}`}`)
 }
 
+/** A peer program has reported an error, or has not ended with success. */
+export class PeerFailure extends StackError {
+  /** The message without the command. */
+  readonly reason: string
+
+  constructor(command: readonly string[], reason: string) {
+    super('ERR_HOST', `${command.join(' ')}: ${reason}`)
+    this.reason = reason
+  }
+}
+
 /**
  * Runs a load for the given time.
  * @returns the numbers of its last line of JSON, which are NaN if the load starved
@@ -175,10 +186,7 @@ export async function runPeer(
     ? JSON.parse(last, (_, value) => value ?? Number.NaN)
     : {}
   if (code === 0 && reported['error'] === undefined) return unlessStarved(reported, times)
-  throw new StackError(
-    'ERR_HOST',
-    `${name} ${args.join(' ')}: ${String(reported['error'] ?? (stderr.trim() || ending))}`,
-  )
+  throw new PeerFailure([name, ...args], String(reported['error'] ?? (stderr.trim() || ending)))
 }
 
 /** The summary that ping(8) prints in its last lines. */

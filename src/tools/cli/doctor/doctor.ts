@@ -16,7 +16,7 @@ import {
   TUN_PATH,
   type TunNodeState,
 } from '../../../stack/host/privilege.ts'
-import { buildHint, loadShim } from '../../../stack/host/shim.ts'
+import { buildHint, loadShim, ShimNotFound } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -154,17 +154,18 @@ export function nodeCheck(version: string): DoctorCheck {
   }
 }
 
-function shimCheck({ compiler }: Privileges): DoctorCheck {
+/** @param root - the package's directory, ending in a slash */
+export function shimCheck({ compiler }: Pick<Privileges, 'compiler'>, root?: string): DoctorCheck {
   try {
-    loadShim()
+    loadShim(root)
     return ok('native shim', 'loads')
   } catch (error) {
     const name = 'native shim'
     if (!(error instanceof StackError)) return { name, state: 'missing', detail: String(error), remedy: '' }
-    const detail = error.message.split(';')[0]!
+    const detail = error instanceof ShimNotFound ? ShimNotFound.REASON : error.message
     if (error.code === 'ERR_PERMISSION') return { name, state: 'privilege', detail, remedy: error.hint ?? '' }
     const { hint = '' } = error
-    const remedy = compiler === null && hint === buildHint() ? `install a C compiler, then ${hint}` : hint
+    const remedy = compiler === null && hint === buildHint(root) ? `install a C compiler, then ${hint}` : hint
     return { name, state: 'missing', detail, remedy }
   }
 }
