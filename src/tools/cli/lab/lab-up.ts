@@ -113,7 +113,7 @@ export const labUp: CommandRun = async invocation => {
   const topology = readTopology(features, invocation)
   refuseIdleOptions(topology, invocation)
   refuseIgnored(topology)
-  const hasVerdict = !args.flag('dry-run') && (topology.mode !== 'netns' || args.flag('play'))
+  const hasVerdict = !args.flag('dry-run') && (STEPS[topology.mode].endsWithVerdict || args.flag('play'))
   if (verdictRules(invocation).isStrict && !hasVerdict)
     throw new UsageError(
       '--strict has no effect, because this command runs no experiment',
@@ -166,6 +166,8 @@ interface Preview {
 
 /** The steps of `lab up` that depend on the lab's mode. */
 interface ModeSteps {
+  /** True if the lab lasts only as long as the command, which then reports its verdict. */
+  readonly endsWithVerdict?: true
   advise?(topology: Topology, invocation: Invocation): void
   /** Absent if the lab plays its events by itself. */
   preparePlay?(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined>
@@ -176,8 +178,8 @@ interface ModeSteps {
 
 const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
   netns: { advise: adviseOnSharing, preparePlay, preview: previewInNamespaces, start: upInNamespaces },
-  inproc: { preparePlay, start: runHere },
-  sim: { start: simulate },
+  inproc: { endsWithVerdict: true, preparePlay, start: runHere },
+  sim: { endsWithVerdict: true, start: simulate },
 }
 
 async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
