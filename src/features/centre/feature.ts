@@ -10,6 +10,9 @@ import { centreSchema } from './options.ts'
 import { centre } from './service/declaration.ts'
 import { COMMANDS_RULE } from './service/protocol/settings.ts'
 
+const loadChecks = async ({ features }: ProductHost) =>
+  (await import('./file-mistakes.ts')).fileChecks(features)
+
 export const centreFeature: ProductFeature = {
   name: 'centre',
   ...centreInNode,
@@ -19,7 +22,8 @@ export const centreFeature: ProductFeature = {
     context: () => ({
       centres: node.config.centre?.address,
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
-      loadFileCheck: async () => (await import('./file-mistakes.ts')).fileChecks(node.features),
+      loadFileCheck: () => loadChecks(node),
+      loadCentreChecks: () => loadChecks(node),
     }),
   }),
   services: { centre },

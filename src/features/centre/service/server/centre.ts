@@ -93,7 +93,7 @@ export class Centre implements RunningService {
       }))
     const centre = new Centre(
       options,
-      { ...context, keys, runsPower, outside, ...(await context.loadFileCheck()) },
+      { ...context, keys, runsPower, outside, ...(await context.loadCentreChecks()) },
       store,
     )
     try {
