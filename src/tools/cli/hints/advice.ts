@@ -5,11 +5,11 @@ import { execOnNodeAdvice } from './exec-on-node.ts'
 import { impairFlagsAdvice } from './impair-flags.ts'
 import { missingNodeAdvice } from './missing-node.ts'
 import { fileAsProgramAdvice } from './start-file.ts'
-import type { Advice, FailedLine } from './typed-line.ts'
+import type { FailedLine, LineAdvice } from './typed-line.ts'
 import { unknownCommandHint } from './unknown-command.ts'
 
 /** @returns null if the line has none of the usual mistakes */
-export async function adviceFor(error: unknown, line: FailedLine): Promise<Advice | null> {
+export async function adviceFor(error: unknown, line: FailedLine): Promise<LineAdvice | null> {
   const { commands, command, args, host } = line
   if (error instanceof UnknownCommandError) return { hint: unknownCommandHint(error, commands) }
   if (command === null) return null

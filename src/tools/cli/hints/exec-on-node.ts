@@ -5,12 +5,12 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandSpec } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import { runningNames } from '../names.ts'
-import { type Advice, isAmong, isValid, lineOf, positionalsOf, runningNodes } from './typed-line.ts'
+import { isAmong, isValid, type LineAdvice, lineOf, positionalsOf, runningNodes } from './typed-line.ts'
 
 const NODE_NAME = /^(?:[a-z][\w-]*\/)?[a-z][\w-]*$/i
 
 /** `run` needs a stack, which a lab's Linux host lacks. */
-function runOnLinuxAdvice(args: readonly string[], { env }: CommandHost): Advice | null {
+function runOnLinuxAdvice(args: readonly string[], { env }: CommandHost): LineAdvice | null {
   const [node = '', dashes] = args
   return dashes === '--' && kernelHostOf(node, env) !== null
     ? { hint: `write: ${lineOf('lab exec', args)}` }
@@ -21,7 +21,7 @@ export function execOnNodeAdvice(
   command: CommandSpec,
   args: readonly string[],
   host: CommandHost,
-): Advice | null {
+): LineAdvice | null {
   if (command.name === 'run') return runOnLinuxAdvice(args, host)
   if (command.name !== 'exec') return null
   const [first, second] = positionalsOf(command, args)

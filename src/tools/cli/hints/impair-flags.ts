@@ -4,7 +4,7 @@ import { synonymsOf } from '../../../stack/base/text/synonyms.ts'
 import { IMPAIR_KEYS } from '../../../stack/module/impair/impair-keys.ts'
 import type { CommandSpec } from '../command.ts'
 import { allOptions } from '../parse.ts'
-import { type Advice, isValid, lineOf, ownWords, positionalsOf } from './typed-line.ts'
+import { isValid, type LineAdvice, lineOf, ownWords, positionalsOf } from './typed-line.ts'
 
 type Key = keyof typeof IMPAIR_KEYS
 
@@ -47,7 +47,7 @@ function withImpair(command: CommandSpec, args: readonly string[], settings: str
   return [...impaired, '--', ...(program.length === 0 ? ['PROGRAM'] : program)]
 }
 
-export function impairFlagsAdvice(command: CommandSpec, args: readonly string[]): Advice | null {
+export function impairFlagsAdvice(command: CommandSpec, args: readonly string[]): LineAdvice | null {
   const hasOption = command.options?.['impair'] !== undefined
   if (!hasOption && !(command.name === 'plumb' && args.includes('impair'))) return null
   const { settings, others } = withoutFlags(command, args)

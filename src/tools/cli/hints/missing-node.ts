@@ -9,9 +9,9 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandSpec } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import {
-  type Advice,
   isAmong,
   isValid,
+  type LineAdvice,
   lineOf,
   positionalsOf,
   runningNodes,
@@ -67,7 +67,7 @@ export async function missingNodeAdvice(
   command: CommandSpec,
   args: readonly string[],
   host: CommandHost,
-): Promise<Advice | null> {
+): Promise<LineAdvice | null> {
   if (command.arguments?.[0]?.name !== 'NODE') return null
   const words = positionalsOf(command, args)
   const [first] = words

@@ -2,7 +2,7 @@
 
 import { readFileSync, statSync } from 'node:fs'
 import type { CommandSpec } from '../command.ts'
-import { type Advice, lineOf, positionalsOf } from './typed-line.ts'
+import { type LineAdvice, lineOf, positionalsOf } from './typed-line.ts'
 
 /** The commands whose names suggest that they start a file. */
 const PROGRAM_RUNNERS = ['run', 'exec', 'lab exec']
@@ -27,7 +27,7 @@ export function startFileHint(file: string): string {
   return isLab ? `start this lab file with: ${lab}` : `start this node file with: ${node}`
 }
 
-export function fileAsProgramAdvice(command: CommandSpec, args: readonly string[]): Advice | null {
+export function fileAsProgramAdvice(command: CommandSpec, args: readonly string[]): LineAdvice | null {
   if (!PROGRAM_RUNNERS.includes(command.name)) return null
   const file = positionalsOf(command, args)[0]?.value
   if (file === undefined || !isYamlName(file)) return null

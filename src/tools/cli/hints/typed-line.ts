@@ -16,7 +16,7 @@ export interface FailedLine {
   readonly host: CommandHost
 }
 
-export interface Advice {
+export interface LineAdvice {
   /** Replaces the message of a usage error, which would blame the wrong word. */
   readonly message?: string
   readonly hint: string
