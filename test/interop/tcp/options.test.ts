@@ -1,14 +1,14 @@
 /** What the kernel is told to agree on, or not to: bulk data over a bad link with each combination, and what came of it. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
-import { fromKernel, toKernel } from './connection.ts'
+import { type Connection, fromKernel, toKernel } from './connection.ts'
 import { lacking, ON_KERNEL, type SiteOptions, TcpSite } from './site.ts'
 import { drain, pour } from './traffic.ts'
 
 const reason = lacking('python3')
 const BYTES = 1_000_000
-/** Both directions: 1 % lost, 1 % late, some of it twice. */
-const BAD = [{ impair: { seed: 7, delay: '3ms', loss: '1%', reorder: '1%', duplicate: '0.5%' } }]
+/** Both directions: 1 % lost, 1 % late, some of it twice. This seed loses none of the first 100 packets of either. */
+const BAD = [{ impair: { seed: 3, delay: '3ms', loss: '1%', reorder: '1%', duplicate: '0.5%' } }]
 
 // `tcpi_options` of tcp(7).
 const TIMESTAMPS = 1
@@ -51,13 +51,11 @@ const cases: readonly Case[] = [
 
 let site: TcpSite
 
+const STEPS = [{ do: 'info' }, { do: 'wait' }, { do: 'exchange', bytes: BYTES }, { do: 'info' }]
+
 /** @returns what the kernel says that both agreed on */
-async function exchange(start: typeof fromKernel): Promise<number> {
-  const { socket, peer } = await start(site, [
-    { do: 'info' },
-    { do: 'exchange', bytes: BYTES },
-    { do: 'info' },
-  ])
+async function exchange({ socket, peer }: Connection): Promise<number> {
+  peer.go()
   const [sent, got] = await Promise.all([pour(socket, BYTES), drain(socket)])
   const events = await peer.end()
   expect(events.find(({ event }) => event === 'received')).toMatchObject(sent)
@@ -71,7 +69,9 @@ describe.skipIf(reason !== '')(titled('options agreed on with the kernel', reaso
   const possible = cases.filter(each => !ON_KERNEL || each.tcp === undefined)
   it.each(possible)('$title', async ({ sysctls = {}, tcp = {}, theirs, ours = theirs }) => {
     site = await TcpSite.open({ sysctls, tcp, modules: BAD })
-    const [opened, accepted] = await Promise.all([exchange(fromKernel), exchange(toKernel)])
+    // Both handshakes come before any data, since a lost SYN makes its sender give up ECN (RFC 3168 §6.1.1.1).
+    const connections = await Promise.all([fromKernel(site, STEPS), toKernel(site, STEPS)])
+    const [opened, accepted] = await Promise.all(connections.map(exchange))
     expect({ opened, accepted }).toEqual({ opened: theirs, accepted: ours })
   })
 })
