@@ -1,6 +1,6 @@
 // @module-tag long
 /** Loss in bursts, traces and queues, in virtual time. */
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { Prng } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { milliseconds } from '../../base/time.ts'
@@ -334,13 +334,12 @@ describe.each([
 describe('a queue that is replaced', () => {
   function replace(hooks: Partial<typeof dropTail>) {
     const test = newRuntime()
-    const event = vi.spyOn(test.runtime, 'event')
     registerQueue(test.runtime, { ...dropTail, name: 'mine', ...hooks })
     const link = linkWith({ rate: '8mbit', queue: 'mine' }, test)
     link.send(5)
     link.change({ rate: '8mbit', queue: 'droptail' })
     link.wait(10)
-    return { arrived: link.packets.length, logged: event.mock.calls.map(([, , text]) => text) }
+    return { arrived: link.packets.length, logged: test.events.map(({ text }) => text) }
   }
 
   it('is reported if it has lost a packet', () => {
