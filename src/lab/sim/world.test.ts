@@ -153,3 +153,13 @@ describe('sim/world', () => {
     await world.end()
   })
 })
+
+it.each(['1s', '100', undefined, Number.NaN])('a world refuses the time %j', async given => {
+  const [world, ms] = [new World({ seed: 1 }), given as number]
+  await expect(world.run(ms)).rejects.toThrow(/^run: .* is not a time/)
+  expect(() => world.delay(ms)).toThrow(/^delay: .* is not a time/)
+  expect(() => world.at(ms, () => {})).toThrow(/^at: .* is not a time/)
+  await world.run(5)
+  expect(world.nowMs).toBe(5)
+  await world.end()
+})

@@ -11,6 +11,7 @@ import type { Features } from '../../node/features.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { requireNode } from '../../stack/base/other-runtime.ts'
+import { requireTime } from '../../stack/base/require-time.ts'
 import { type Clock, type Instant, instant } from '../../stack/base/time.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { WireOptions } from '../../stack/driver/wire.ts'
@@ -301,11 +302,13 @@ export class World<Made extends Node = Node> {
 
   /** Resolves after `ms` of virtual time. */
   delay(ms: number): Promise<void> {
+    requireTime('delay', ms, 'ms')
     return new Promise(resolve => this.at(this.nowMs + ms, () => resolve()))
   }
 
   /** Calls `callback` at a virtual time. @param ms - time since the world's start */
   at(ms: number, callback: () => void): void {
+    requireTime('at', ms, 'ms')
     this.time.setAlarm(this.in(Math.max(0, ms - this.nowMs)), callback)
   }
 
@@ -317,6 +320,7 @@ export class World<Made extends Node = Node> {
 
   /** Lets time pass. */
   async run(ms: number): Promise<void> {
+    requireTime('run', ms, 'ms')
     if (this.driver !== null) return this.until(this.delay(ms))
     const end = this.in(ms)
     const goal = { end, settled: false }

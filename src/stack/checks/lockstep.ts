@@ -1,5 +1,6 @@
 /** Runs stacks in one virtual time, which advances only on request, from one deadline to the next. */
 import { Prng } from '../base/prng.ts'
+import { requireTime } from '../base/require-time.ts'
 import { type Duration, ManualClock } from '../base/time.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../streams/runtime.ts'
@@ -57,6 +58,7 @@ export class Lockstep {
 
   /** Advances time by `delay`, running the work of every deadline on the way. */
   advance(delay: Duration): void {
+    requireTime('advance', delay, 'duration')
     const end = this.clock.now() + delay
     while (this.step(end));
     this.moveTo(end)

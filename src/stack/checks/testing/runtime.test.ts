@@ -39,3 +39,11 @@ it('advance: what was sent before is worked off before time passes', () => {
   expect(rig.bottom.got).toHaveLength(1)
   runtime.finish()
 })
+
+it.each(['20ms', '20', undefined, Number.NaN, Number.POSITIVE_INFINITY])('advance refuses %j', delay => {
+  const test = makeTestRuntime()
+  expect(() => test.advance(delay as never)).toThrow(
+    expect.objectContaining({ code: 'ERR_BAD_ARGUMENT', hint: expect.stringContaining('milliseconds(20)') }),
+  )
+  expect(test.clock.now()).toBe(0)
+})
