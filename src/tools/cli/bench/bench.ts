@@ -1,7 +1,9 @@
 /** `putnext bench`: runs a measurement and prints its report. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import type { Features } from '../../../node/features.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import { copiesText } from '../../bench/report/copies-text.ts'
@@ -48,6 +50,22 @@ async function ownModule(name: string | undefined): Promise<string | null> {
 }
 
 export const bench =
+  (load: Measure): CommandRun =>
+  async context => {
+    try {
+      return await measure(load)(context)
+    } catch (error) {
+      const { signal, out } = context
+      // Ctrl-C also ends the programs that a benchmark runs. The signal's handler may run a whole turn later.
+      await nextTurn()
+      await nextTurn()
+      if (!signal.aborted) throw error
+      if (error instanceof StackError) out.warn(error.message)
+      throw signal.reason
+    }
+  }
+
+const measure =
   (load: Measure): CommandRun =>
   async ({ args, out, signal, host }) => {
     // Report progress first, because loading the code alone takes seconds on a busy machine.
