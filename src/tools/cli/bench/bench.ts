@@ -10,7 +10,7 @@ import { copiesText } from '../../bench/report/copies-text.ts'
 import { runOf } from '../../bench/report/run.ts'
 import { type BenchReport, isCopies } from '../../bench/report/saved.ts'
 import { runText } from '../../bench/report/tables.ts'
-import type { CommandRun } from '../command.ts'
+import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
 const DECIDE_SECONDS = 60
@@ -66,8 +66,8 @@ export const bench =
   }
 
 const measure =
-  (load: Measure): CommandRun =>
-  async ({ args, out, signal, host }) => {
+  (load: Measure) =>
+  async ({ args, out, signal, host }: Invocation): Promise<number> => {
     // Report progress first, because loading the code alone takes seconds on a busy machine.
     out.progress('preparing the measurement')
     const { run, needsUserNamespace, isDeviceless } = await load(await host.features())
