@@ -93,7 +93,7 @@ export class RpcError extends StackError {
     return typeof this.#reason === 'string' ? undefined : this.#reason.detail
   }
 
-  /** Whether no connection to the server could be made. @internal */
+  /** True if the client could not connect to the server. @internal */
   get isUnreachable(): boolean {
     return typeof this.#reason !== 'string' && this.#reason.isUnreachable === true
   }

@@ -1,3 +1,5 @@
+import { requireTime } from './require-time.ts'
+
 declare const unit: unique symbol
 
 /** Microseconds on the caller's monotonic clock; origin arbitrary, never wall time. */
@@ -47,6 +49,8 @@ export class ManualClock implements Clock {
 
   /** Moves the clock forward, and returns the new time. */
   advance(delay: Duration): Instant {
+    // A world that runs without a limit ends at infinity.
+    if (delay !== Number.POSITIVE_INFINITY) requireTime('advance', delay, 'duration')
     this.at = after(this.at, delay)
     return this.at
   }

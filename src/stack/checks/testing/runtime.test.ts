@@ -47,3 +47,9 @@ it.each(['20ms', '20', undefined, Number.NaN, Number.POSITIVE_INFINITY])('advanc
   )
   expect(test.clock.now()).toBe(0)
 })
+
+it.each(['20ms', '20', undefined, Number.NaN])('the clock alone refuses %j too', delay => {
+  const { clock } = makeTestRuntime()
+  expect(() => clock.advance(delay as never)).toThrow('is not a time')
+  expect(clock.now()).toBe(0)
+})
