@@ -1,9 +1,9 @@
 /** The process that an engine starts on each machine of a lab. It runs itself once more, confined. */
 
 import { once } from 'node:events'
-import { compiledFile } from '../lab/base/compiled-file.ts'
 import { type AgentSettings, runConfined } from '../lab/machines/confine.ts'
 import { errorSummary } from '../stack/base/sent-error.ts'
+import { compiledFile } from '../stack/host/package-path.ts'
 import { shellExitCode } from '../stack/host/process/processes.ts'
 
 /**

@@ -6,12 +6,17 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { FEATURES } from '../../src/entry/features.ts'
-import type { NodeConfigInput, NodeStatus } from '../../src/entry/node.ts'
-import { checkNodeConfig, Node, readNodeConfig } from '../../src/entry/node.ts'
+import {
+  checkNodeConfig,
+  Node,
+  type NodeConfigInput,
+  type NodeStatus,
+  readNodeConfig,
+} from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { type Enrolment, enrol, mayPass } from '../../src/features/boot/enrol.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
-import { dhcpOf } from '../../src/node/links/lease-file.ts'
+import { dhcpOf } from '../../src/node/links/given-addresses.ts'
 import { ownAddress } from '../../src/node/network/live-addresses.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'

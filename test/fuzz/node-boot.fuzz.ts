@@ -1,7 +1,7 @@
 /** The answer of a boot service, and the file with a link's lease. */
 import { ValiError } from 'valibot'
 import { parseBootAnswer } from '../../src/features/boot/boot-answer.ts'
-import { parseKeptLease } from '../../src/node/links/lease-file.ts'
+import { parseKeptLease } from '../../src/node/links/given-addresses.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'

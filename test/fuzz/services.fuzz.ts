@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream'
 import { BridgedStream } from '../../src/node/control/bridged-stream.ts'
 import { readRangeHeader } from '../../src/node/services/files/ranges.ts'
-import { directoryLocation, readRequestPath } from '../../src/node/services/files/request-path.ts'
+import { directoryLocation, readRequestPath } from '../../src/node/services/files/served-directory.ts'
 import { type ClientHost, IperfClientSession } from '../../src/node/services/iperf/client-session.ts'
 import { readParameters, type TestParameters } from '../../src/node/services/iperf/parameters.ts'
 import { COOKIE_BYTES } from '../../src/node/services/iperf/protocol.ts'

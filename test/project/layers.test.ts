@@ -36,7 +36,7 @@ describe('check-layers', () => {
     const refusal = 'stack/base/inner.ts is private; use a file that src/doors.txt lists, or add it there'
     expect(
       judged({
-        'src/doors.txt': 'stack/base/open.ts\nstack/base/unused.ts\n',
+        'src/doors.txt': '# A group\nstack/base/open.ts\nstack/base/unused.ts\n',
         'src/node/a.ts': `${both('..')}\nimport '../stack/base/unused.ts'`,
         'src/distributed/rpc/a.ts': both('../..'),
         'src/features/f/a.ts': `${both('../..')}\nimport '../../distributed/rpc/a.ts'`,

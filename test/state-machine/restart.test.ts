@@ -6,7 +6,7 @@ import { MachineV1Client, MemberWish } from '../../src/distributed/state-machine
 import { endGroupsAfterEach, MachineGroup, MEMBERS, upTo } from './group.ts'
 
 const engine = vi.hoisted(() => ({ ENGINE: '' }))
-vi.mock('../../src/stack/host/process/engine.ts', () => engine)
+vi.mock('../../src/distributed/host/engine.ts', () => engine)
 
 endGroupsAfterEach()
 

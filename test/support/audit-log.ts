@@ -10,8 +10,7 @@ import {
   verifyAudit,
 } from '../../src/distributed/trust/audit/verify.ts'
 import { VirtualDisk } from '../../src/lab/sim/disk.ts'
-import { signRequest } from '../../src/node/control/signing/signed-request.ts'
-import { AuditSigner } from '../../src/node/control/signing/signing.ts'
+import { AuditSigner, signRequest } from '../../src/node/control/signing/signed-request.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { Instant } from '../../src/stack/base/time.ts'
 import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { compiledFile } from '../../src/lab/base/compiled-file.ts'
+import { compiledFile } from '../../src/stack/host/package-path.ts'
 
 /**
  * Writes a packet module for a link, which drops chosen packets as they arrive.

@@ -24,7 +24,7 @@ import {
   TcpConnection,
   TcpListener,
 } from '../../src/stack/socket/net/net.ts'
-import { gateOf, sealedListeners } from '../../src/stack/transport/gate.ts'
+import { gateOf, sealedListeners } from '../../src/stack/transport/trust.ts'
 import { seededBytes } from '../support/seed.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { EXAMPLE } from './network.ts'

@@ -6,7 +6,7 @@ import {
   makeRevocationList,
   parseRevocationList,
 } from '../../src/distributed/trust/certificates/revocation-list.ts'
-import { AuditSigner } from '../../src/node/control/signing/signing.ts'
+import { AuditSigner } from '../../src/node/control/signing/signed-request.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'

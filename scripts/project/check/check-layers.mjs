@@ -91,7 +91,8 @@ export const ALLOWED = {
   'distributed/rpc': [...on('stack', 'base streams checks transport socket'), 'distributed/base'],
   'distributed/store': [...on('stack', 'base machine'), ...on('distributed', 'base rpc')],
   'distributed/state-machine/check': [...CORE, ...on('distributed', 'base campaign rpc store state-machine')],
-  'distributed/state-machine': [...FOR_SERVICES, 'node/network', ...on('distributed', 'base rpc store')],
+  'distributed/host': [],
+  'distributed/state-machine': [...FOR_SERVICES, 'node/network', ...on('distributed', 'base host rpc store')],
   'distributed/cluster': ['stack/base', ...on('distributed', 'base rpc store')],
   'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'base rpc store')],
   'distributed/lecture': [...FOR_SERVICES, 'stack/packet', ...on('distributed', 'base rpc store trust')],
@@ -143,9 +144,9 @@ const TESTED_ON = {
 const TESTED_WHOLE = ['node', 'lab']
 
 const ANY_BUILTIN = /^node:/
-/** MapReduce runs programs of users, and their functions on threads. */
+/** MapReduce runs programs of users, and their functions on threads. A console has a terminal. */
 const OF_SERVICES =
-  /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|util|worker_threads|zlib)(\/|$)/
+  /^node:(buffer|child_process|crypto|events|fs|http|module|net|os|path|stream|tty|url|util|worker_threads|zlib)(\/|$)/
 
 /**
  * Node's own modules, by folder, or else by floor. All others use none.
@@ -167,6 +168,7 @@ const BUILTINS = {
   'lab/sim': /^node:(path|async_hooks)$/,
   'distributed/base': /^node:path$/,
   'distributed/state-machine/check': ANY_BUILTIN,
+  'distributed/host': /^node:inspector$/,
   'distributed/trust': ANY_BUILTIN,
   'tools/view': ANY_BUILTIN,
   'tools/copies': ANY_BUILTIN,

@@ -1,4 +1,4 @@
-// A folder's doors.txt lists its public files, which other folders may import, one path on each line.
+// A folder's doors.txt lists its public files, which other folders may import, one path on each line. `#` begins a comment line.
 // All other files of the folder may be changed without a look outside. Tests may import any file.
 // src/doors.txt is the core's list: it has the files that the distributed layer may import.
 
@@ -19,7 +19,7 @@ export function checkDoors(root, files) {
     .map(list => ({
       list,
       folder: `${posix.dirname(list)}/`,
-      doors: readSource(root, list).match(/\S+/g) ?? /** @type {string[]} */ ([]),
+      doors: readSource(root, list).replaceAll(/^#.*/gm, '').match(/\S+/g) ?? /** @type {string[]} */ ([]),
       used: new Set(),
     }))
     .sort((a, b) => b.folder.length - a.folder.length)

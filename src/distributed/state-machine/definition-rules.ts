@@ -1,9 +1,8 @@
 /** Refuses definitions of state machines that cannot work. */
 import { nearest } from '../../stack/base/text/did-you-mean.ts'
 import { shown } from '../../stack/checks/calls/misuse.ts'
-import { checkDefinition, refusal } from '../../stack/checks/definition.ts'
+import { checkDefinition, type DefinitionMembers, isObject, refusal } from '../../stack/checks/definition.ts'
 import type { DefinitionRules } from '../../stack/checks/kinds.ts'
-import { type DefinitionMembers, isObject } from '../../stack/checks/members.ts'
 import { NAME_LENGTH_MAX, TIME_LIMIT_MS, TIME_LIMIT_MS_MAX } from './limits.ts'
 
 const RULES: DefinitionRules = {

@@ -1,5 +1,6 @@
 /** How long a user's function may run before it counts as endless, and is stopped. */
-import { limited, STOPPED, stoppable } from '../../stack/host/process/watchdog.ts'
+
+import { limited, STOPPED, stoppable } from '../host/watchdog.ts'
 import type { StateMachine } from './definition.ts'
 import { TIME_LIMIT_MS } from './limits.ts'
 import { running } from './table/transaction.ts'

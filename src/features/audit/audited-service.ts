@@ -2,7 +2,7 @@
 
 import type { RpcContext, RpcHandler, RpcService } from '../../distributed/rpc/stub-types.ts'
 import { actionOfCall } from '../../distributed/trust/audit/audited-calls.ts'
-import { shortText } from '../../node/control/signing/audit-details.ts'
+import { shortText } from '../../node/control/signing/control-actions.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { type Audit, type AuditAction, type AuditAsker, recordedAskers } from '../../stack/transport/audit.ts'
 import { knownCall } from './calls.ts'

@@ -5,8 +5,7 @@ import { placedServices, portsOf, type ServicesConfig } from '../../node/config/
 import type { Features } from '../../node/features.ts'
 import { setPlainPeers } from '../../stack/socket/trusted.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { setGate } from '../../stack/transport/gate.ts'
-import type { Trust } from '../../stack/transport/trust.ts'
+import { setGate, type Trust } from '../../stack/transport/trust.ts'
 
 /**
  * Starts the gate, or updates the one that a node has.

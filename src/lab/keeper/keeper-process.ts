@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { stateDirectory } from '../../node/base/state-dir.ts'
-import { compiledFile } from '../base/compiled-file.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 import { cannotStart, describeEnd } from '../netns/node-process.ts'
 import { needsUserNamespace } from '../netns/privileges.ts'
 import { uplinkVariables } from '../netns/uplink.ts'

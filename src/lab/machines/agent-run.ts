@@ -12,9 +12,9 @@ import type { Duplex, Readable } from 'node:stream'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
 import { sentError } from '../../stack/base/sent-error.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 import { type PipedProgram, spawnPiped } from '../../stack/host/process/pipes.ts'
 import { sendSignal, shellExitCode } from '../../stack/host/process/processes.ts'
-import { compiledFile } from '../base/compiled-file.ts'
 import {
   messagesOf,
   OUTPUT_NAMES,

@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { shellQuoted } from '../../stack/base/text/shell.ts'
-import { compiledFile } from '../base/compiled-file.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 
 /**
  * Makes a folder with only `node` and `putnext`. Node's own folder has `npm` and global tools, but it keeps its place

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { compiledFile } from '../base/compiled-file.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 import { moduleFilesOf } from '../file/module-files.ts'
 import type { Topology } from '../topology/topology.ts'
 

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import { enterWords } from '../../stack/host/enter.ts'
 import type { LinkControl } from '../../stack/host/netlink/links.ts'
-import { compiledFile } from '../base/compiled-file.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 
 const MODULES = ['sch_ingress', 'cls_u32', 'act_mirred']
 /** Longest time of the trial, in ms. */

@@ -1,5 +1,5 @@
 /** Bytes whose trailing zeros take no memory. A journal fills each new segment with 16 MiB of zeros, and uses few of them. */
-import { isAllZeros } from '../../stack/base/zeros.ts'
+import { isAllZeros } from '../../stack/base/bytes.ts'
 
 export class SparseBytes {
   /** May be raised, which appends zeros. */

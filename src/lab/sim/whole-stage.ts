@@ -1,5 +1,5 @@
 import type { InprocLab } from '../inproc/inproc-lab.ts'
-import type { SimStage } from '../player/stage.ts'
+import type { SimStage } from '../player/player.ts'
 import type { LabLinks } from './lab-links.ts'
 import type { World } from './world.ts'
 

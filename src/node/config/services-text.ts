@@ -2,7 +2,7 @@
 
 import type { ListeningPort } from '../base/listening-port.ts'
 import type { Features } from '../features.ts'
-import { kernelAddressOf } from '../services/kernel-options.ts'
+import { kernelAddressOf } from '../services/options.ts'
 import { placedServices, type ServicesConfig, serviceEndpoints } from './services.ts'
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. @param open - of a running node */

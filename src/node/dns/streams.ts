@@ -6,7 +6,7 @@ import { Timer } from '../../stack/base/timers.ts'
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../stack/socket/tcp/listener.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import type { GateOptions } from '../../stack/transport/gate.ts'
+import type { GateOptions } from '../../stack/transport/trust.ts'
 import { ServiceLimit } from '../services/service-limit.ts'
 
 const CONNECTIONS_MAX = 256

@@ -3,11 +3,12 @@
 import { isStopper } from '../../stack/checks/failed-instances.ts'
 import { hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { Tun } from '../../stack/driver/tun.ts'
+import type { AddressLink } from '../base/address-link.ts'
 import { driverName } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
-import { cutWires, downReason } from './carrier.ts'
-import { dhcpOf } from './lease-file.ts'
+import { cutWires, downReason, isUnplugged } from './carrier.ts'
+import { dhcpOf } from './given-addresses.ts'
 import { isWireguard, linksAbove, type NodeLink } from './link.ts'
 
 /** The state of one link in the status of a node. */
@@ -102,3 +103,6 @@ export function linkStatus(
     ...(uppers.length > 1 && { uppers }),
   }
 }
+
+export const isDown = (link: AddressLink): boolean =>
+  !link.isUp || isUnplugged(link.stream) || linkState(link) !== 'up'

@@ -15,7 +15,7 @@ import type { WireguardLinkConfig } from '../config/schema.ts'
 import type { NodeLoop } from '../loop/loop.ts'
 import type { Network } from '../network/network.ts'
 import { openDeviceLink, openEthernetLink, openPreparedLink } from './device-links.ts'
-import { keepLease } from './lease-file.ts'
+import { keepLease } from './given-addresses.ts'
 import { always, ETHER, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
 import { unless } from './unless.ts'
 

@@ -6,7 +6,7 @@ import { setPortClaims } from '../../stack/transport/port-claims.ts'
 import { mounted } from '../modules/module-path.ts'
 import type { ServiceSpread, ServicesHealth, SpreadService } from '../running/running-services.ts'
 import { securityOf } from '../security.ts'
-import { kernelAddressOf } from '../services/kernel-options.ts'
+import { kernelAddressOf } from '../services/options.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import { makePortMemory, PortTable } from './port-table.ts'
 import {

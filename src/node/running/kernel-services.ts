@@ -22,7 +22,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { type PlacedService, placedServices, portsOf } from '../config/services.ts'
 import type { Features } from '../features.ts'
 import { hostPortInUse, rethrowKernelError } from '../network/port-in-use.ts'
-import { kernelAddressOf } from '../services/kernel-options.ts'
+import { kernelAddressOf } from '../services/options.ts'
 import type { RunningServices } from './running-services.ts'
 
 /** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */

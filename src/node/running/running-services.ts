@@ -9,16 +9,19 @@ import type { Machine } from '../../stack/machine/machine.ts'
 import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
-import { gateOf } from '../../stack/transport/gate.ts'
-import { admitsPlainText } from '../../stack/transport/trust.ts'
+import { admitsPlainText, gateOf } from '../../stack/transport/trust.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import { runningProtocol, runningStates } from '../base/find-running.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { hooksOf } from '../features.ts'
 import { announcedAddresses, currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
-import type { RunningService, ServiceContext, ServiceInfo } from '../services/declaration.ts'
-import { checkHealth } from '../services/declaration.ts'
+import {
+  checkHealth,
+  type RunningService,
+  type ServiceContext,
+  type ServiceInfo,
+} from '../services/declaration.ts'
 import type { RunningHooks, ServiceHooks, ServicesHost } from './hooks.ts'
 
 /** A service, or one of those that a declaration hosts for a user. */

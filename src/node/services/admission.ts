@@ -7,7 +7,7 @@ import { clientsOfRequest, OUTSIDE_FIELD } from '../../stack/socket/forwarded.ts
 import { admissionOf, Socket } from '../../stack/socket/net/socket.ts'
 import type { StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
-import type { Admission } from '../../stack/transport/gate.ts'
+import type { Admission } from '../../stack/transport/trust.ts'
 
 /**
  * Time before the end of a client's certificate at which it is asked to reconnect, in ms. Longer than an idle HTTP

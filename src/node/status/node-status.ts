@@ -16,8 +16,7 @@ import type { InterfacesView } from '../network/live-addresses.ts'
 import type { Network, PartCounters } from '../network/network.ts'
 import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
-import { namedPorts, tunnelPorts } from './listening.ts'
-import { listeningPorts } from './port-access.ts'
+import { listeningPorts, namedPorts, tunnelPorts } from './port-access.ts'
 
 /** The work of one processor since the node started. */
 export interface ProcessorStatus {

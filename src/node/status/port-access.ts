@@ -1,4 +1,4 @@
-/** The ports on which a stack listens now, and the callers that each admits. */
+/** The ports on which a stack listens now, their names in a status, and the callers that each admits. */
 
 import { listenerGates } from '../../stack/socket/caller-gate.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -7,9 +7,12 @@ import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
 import { protocolHosts } from '../../stack/transport/custom.ts'
 import { datagramEndOf } from '../../stack/transport/datagram-end.ts'
 import type { ListeningEnd } from '../../stack/transport/ends.ts'
-import { sealedListeners } from '../../stack/transport/gate.ts'
 import type { SocketName } from '../../stack/transport/names.ts'
+import { sealedListeners } from '../../stack/transport/trust.ts'
 import type { ListeningPort } from '../base/listening-port.ts'
+import { type ServicesConfig, serviceEndpoints } from '../config/services.ts'
+import type { Features } from '../features.ts'
+import { isWireguard, type NodeLink } from '../links/link.ts'
 
 /** `service` is the name of the port's rule; `program` for a port that no service declares and that has no TLS. */
 export interface PortAccess extends ListeningPort {
@@ -95,4 +98,28 @@ function openPorts(stream: Stream): PortAccess[] {
     .get(stream)
     ?.map((service): PortAccess => ({ ...open, ...endpoint, service, state: 'sealed', callers: [] }))
   return sealed ?? [{ ...open, ...endpoint }]
+}
+
+/** Gives each port the name of its service, and lists it once. An RPC server declares only its TCP port. */
+export function namedPorts(
+  features: Features,
+  open: readonly ListeningPort[],
+  services: ServicesConfig,
+): ListeningPort[] {
+  const declared = [...serviceEndpoints(features, services), ...serviceEndpoints(features, services, true)]
+  const named = open.map(one => {
+    const same = declared.filter(({ port }) => port === one.port)
+    const owner =
+      same.find(({ protocol }) => protocol === one.protocol) ??
+      same.find(({ owner }) => owner.info.usesUdpToo)
+    return { ...one, service: owner?.service ?? one.service }
+  })
+  return [...new Map(named.map(one => [JSON.stringify(one), one])).values()]
+}
+
+/** The UDP port of a WireGuard link, which is open on all addresses of the kernel. */
+export function tunnelPorts({ config, stream }: NodeLink): ListeningPort[] {
+  if (!isWireguard(config)) return []
+  const port = (stream.bottom.state as { readonly carrier?: { readonly port: number } } | null)?.carrier?.port
+  return port === undefined ? [] : [{ service: 'wireguard', protocol: 'udp', port, kernel: '::' }]
 }

@@ -55,3 +55,7 @@ export function putI32le(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 2] = value >>> 16
   bytes[at + 3] = value >>> 24
 }
+
+/** Tests megabytes for zeros, many times as fast as a loop: the first byte is zero, and each equals the next. */
+export const isAllZeros = (bytes: Uint8Array): boolean =>
+  bytes.length === 0 || (bytes[0] === 0 && Buffer.compare(bytes.subarray(0, -1), bytes.subarray(1)) === 0)

@@ -1,9 +1,17 @@
 /** Recognises the kind of a user's value, and checks a `ModuleInfo` before its first instance opens. */
 import { builtInKeysOf, isBuiltIn } from '../streams/built-in.ts'
 import type { AnyModule } from '../streams/module.ts'
-import { checkDefinition, type Lack, lacksText, missingHooks, policyProblem, refusal } from './definition.ts'
+import {
+  checkDefinition,
+  type DefinitionMembers,
+  isObject,
+  type Lack,
+  lacksText,
+  missingHooks,
+  policyProblem,
+  refusal,
+} from './definition.ts'
 import { KINDS, type KindName } from './kinds.ts'
-import { type DefinitionMembers, isObject } from './members.ts'
 
 /** A module may come from another copy of Putnext than the node's, and a spread keeps this member. */
 const ORIGIN = Symbol.for('putnext.origin')

@@ -5,7 +5,7 @@
 
 import { StackError } from '../base/errors.ts'
 import { loadOptionalPackage, type OptionalPackage } from '../host/optional-package.ts'
-import { socketsOf } from '../host/process/inherited-descriptors.ts'
+import { socketsOf } from '../host/process/processes.ts'
 import { tryShim } from '../host/shim.ts'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
 import type { CaptureTotals } from '../module/capture/capture-recording.ts'

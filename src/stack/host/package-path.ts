@@ -1,4 +1,6 @@
 /** Paths of files shipped with the package, in a form that works from the user's directory. Used in hints. */
+
+import { existsSync } from 'node:fs'
 import { isAbsolute, join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { StackError } from '../base/errors.ts'
@@ -61,3 +63,14 @@ export const MAIN_FILE: string | undefined = process.argv[1]
 
 /** When this thread began, in ms since 1970. */
 export const startedMs = (): number => performance.timeOrigin
+
+/** Path of a compiled file. A test runner may run this code as TypeScript, but a child process needs JavaScript. */
+export function compiledFile(path: string): string {
+  const file = distFile(path)
+  if (!existsSync(file)) {
+    throw new StackError('ERR_NOT_FOUND', `${file} is not there`, {
+      hint: `compile it with: ${PACKAGE_ROOT}scripts/setup`,
+    })
+  }
+  return file
+}

@@ -14,9 +14,9 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import { takeQueued } from '../streams/stream-head.ts'
 import { type DatagramEnd, datagramEndOf, type EndpointNames } from '../transport/datagram-end.ts'
-import { checkDatagramPort, type GateOptions } from '../transport/gate.ts'
 import { errorMeaning } from '../transport/path-errors.ts'
 import { openAs } from '../transport/port-claims.ts'
+import { checkDatagramPort, type GateOptions } from '../transport/trust.ts'
 import type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
 import {
   allocUnitdata,

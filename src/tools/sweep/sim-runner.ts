@@ -1,9 +1,9 @@
 /** Checks and simulates labs in a thread, which is replaced after one that failed or may have left state in it. */
 import { dirname, resolve } from 'node:path'
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
-import { compiledFile } from '../../lab/base/compiled-file.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { ERROR_CODES, StackError } from '../../stack/base/errors.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 import type { RunInput } from './input-state.ts'
 import type { FlowReports } from './rows.ts'
 

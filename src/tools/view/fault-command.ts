@@ -6,10 +6,10 @@
 import { execFile } from 'node:child_process'
 import { dirname } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
-import { compiledFile } from '../../lab/base/compiled-file.ts'
 import { readEvent } from '../../lab/file/events/events.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { receivedStackError } from '../../stack/base/sent-error.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 import type { CommandedLab } from './lab-clients.ts'
 
 /**

@@ -7,11 +7,11 @@ import { once } from 'node:events'
 import { dirname, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { compiledFile } from '../../lab/base/compiled-file.ts'
 import { enterCommand } from '../../lab/netns/privileges.ts'
 import type { RunningLab } from '../../lab/netns/running-lab.ts'
 import type { EntrySink, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 
 /** Longest wait for the program's last entries, in ms. */
 const END_MS = 10_000

@@ -4,12 +4,12 @@ import { once } from 'node:events'
 import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { compiledFile } from '../../lab/base/compiled-file.ts'
 import { readEvent } from '../../lab/file/events/events.ts'
 import type { FaultEntry, FindingEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { pingFinding } from '../../node/watch/ping-finding.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { compiledFile } from '../../stack/host/package-path.ts'
 import type { CommandedLab } from './lab-clients.ts'
 
 const PINGS_MAX = 16

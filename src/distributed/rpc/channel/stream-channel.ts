@@ -11,10 +11,10 @@ import { trustFor } from '../../../stack/socket/trusted.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { GateOptions } from '../../../stack/transport/gate.ts'
 import type { TcpConnectOptions, TcpListenOptions } from '../../../stack/transport/tcp-options.ts'
 import {
   FORWARDED_PROTOCOL,
+  type GateOptions,
   type Seal,
   type SealOptions,
   type Trust,

@@ -4,8 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { CallerGate } from '../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { gatedPort, gateOf } from '../../../stack/transport/gate.ts'
-import { type Seal, type Trust, trustOf } from '../../../stack/transport/trust.ts'
+import { gatedPort, gateOf, type Seal, type Trust, trustOf } from '../../../stack/transport/trust.ts'
 import type { RpcServerOptions } from './settings.ts'
 
 /** The rule of a server that has no name and belongs to no service. */

@@ -1,7 +1,7 @@
 /** Puts the applier on the replication's log. A member makes a new one whenever it reopens its files. */
 import type { StackError } from '../../../stack/base/errors.ts'
 import { type Clock, milliseconds } from '../../../stack/base/time.ts'
-import { ENGINE } from '../../../stack/host/process/engine.ts'
+import { ENGINE } from '../../host/engine.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
 import { BackupLoading, LOAD_MARK, type LoadRefusal } from '../backup/loading.ts'

@@ -4,8 +4,8 @@
  */
 import { delay, pause } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import { ENGINE } from '../../../stack/host/process/engine.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { ENGINE } from '../../host/engine.ts'
 import type { MemberLog } from '../../store/raft/member-log.ts'
 import type { Member } from '../../store/raft/raft-types.ts'
 import { leadEntry } from '../entries.ts'

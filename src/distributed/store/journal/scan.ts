@@ -1,5 +1,5 @@
 /** Reads a segment's chain of records, and classifies any break in it. */
-import { isAllZeros } from '../../../stack/base/zeros.ts'
+import { isAllZeros } from '../../../stack/base/bytes.ts'
 import { type JournalRecord, RECORD_ALIGNMENT, readRecord } from './record.ts'
 
 /** The last record read, which the next record must refer to. */

@@ -1,7 +1,6 @@
 /** Signs a stack's audited calls to nodes that keep an audit log. */
 
-import { signRequest } from '../../../node/control/signing/signed-request.ts'
-import { AuditSigner } from '../../../node/control/signing/signing.ts'
+import { AuditSigner, signRequest } from '../../../node/control/signing/signed-request.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../../stack/transport/audit.ts'
 import { callSigners } from '../../rpc/call-audit.ts'

@@ -1,6 +1,6 @@
 /** Writes a node's audit log. Entries that arrive during a write share the next one. */
 
-import { AuditSigner } from '../../../node/control/signing/signing.ts'
+import { AuditSigner } from '../../../node/control/signing/signed-request.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { Audit, AuditAction, AuditAsker, RequestSignature } from '../../../stack/transport/audit.ts'

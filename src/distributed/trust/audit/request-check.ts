@@ -2,12 +2,12 @@
 import type { KeyObject } from 'node:crypto'
 import {
   digestOf,
+  isSignatureOf,
   parseSentSignature,
   REQUEST_AGE_MS_MAX,
   type RequestTarget,
   statementOf,
 } from '../../../node/control/signing/signed-request.ts'
-import { isSignatureOf } from '../../../node/control/signing/signing.ts'
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuditAction, AuditAsker } from '../../../stack/transport/audit.ts'

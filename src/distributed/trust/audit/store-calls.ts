@@ -1,6 +1,6 @@
 /** The calls of the store that an audit log records. Reads, watches and renewals of leases are left out. */
 
-import { factsOf, writesOf } from '../../../node/control/signing/audit-details.ts'
+import { factsOf, writesOf } from '../../../node/control/signing/control-actions.ts'
 import type { AuditDetail } from '../../../stack/transport/audit.ts'
 import { readSeveral } from '../../store/protocol/several.ts'
 import { storeV1Procedures } from '../../store/protocol/store-types.ts'

@@ -1,7 +1,10 @@
 /** Verifies a copy of an audit log with nothing but the root certificate, and names the first entry that is wrong. */
 
-import { REQUEST_AGE_MS_MAX, statementOf } from '../../../node/control/signing/signed-request.ts'
-import { isSignatureOf } from '../../../node/control/signing/signing.ts'
+import {
+  isSignatureOf,
+  REQUEST_AGE_MS_MAX,
+  statementOf,
+} from '../../../node/control/signing/signed-request.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuditProof } from '../../../stack/transport/audit.ts'
 import { type Certificate, identityOf, parseCertificate } from '../certificates/certificate.ts'

@@ -7,8 +7,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
-import type { Admission, BacklogSource, SealedBacklog } from '../../../stack/transport/gate.ts'
-import type { Seal, Trust } from '../../../stack/transport/trust.ts'
+import type { Admission, BacklogSource, Seal, SealedBacklog, Trust } from '../../../stack/transport/trust.ts'
 import type { AdmittedConnections, PortRule } from './admitted.ts'
 
 /** Most handshakes of one listener at a time. A new connection displaces the oldest, so idle ones cannot block the port. */

@@ -1,8 +1,13 @@
 /** Finds the service that a port belongs to, and applies its rule to everything that opens the port. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { BacklogSource, Gate, SealedBacklog } from '../../../stack/transport/gate.ts'
-import type { PeerIdentity, Trust } from '../../../stack/transport/trust.ts'
+import type {
+  BacklogSource,
+  Gate,
+  PeerIdentity,
+  SealedBacklog,
+  Trust,
+} from '../../../stack/transport/trust.ts'
 import { AdmittedConnections } from './admitted.ts'
 import { Handshakes } from './handshakes.ts'
 

@@ -1,7 +1,7 @@
 /** Finds the links that keep a balancer of a pair from serving, or from taking over its connections. */
 
 import type { PacketBalancer } from '../../../node/base/packet-balancer.ts'
-import { isDown } from '../../../node/links/served-address.ts'
+import { isDown } from '../../../node/links/link-status.ts'
 import type { BalancedFarm } from './balanced-farm.ts'
 
 /** @returns a sentence if the balancer has backends, and the links to all of them are down; otherwise null */

@@ -10,11 +10,11 @@
  */
 
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
+import { problemOfAny, ServedAddress } from '../../../distributed/serving/served-address.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { lazyStore, noStore, storeAt } from '../../../distributed/store/client/lazy-store.ts'
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/base/packet-balancer.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
-import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

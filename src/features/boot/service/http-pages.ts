@@ -1,6 +1,6 @@
 /** The HTTP side of the service: the image, each machine's iPXE script, and its answer. */
 
-import { readRequestPath } from '../../../node/services/files/request-path.ts'
+import { readRequestPath } from '../../../node/services/files/served-directory.ts'
 import { textReply, type WebReply, type WebRequest } from '../../../node/services/http1/server.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
 import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'

@@ -1,7 +1,6 @@
 /** Signs a change for a centre with the key of the user's ticket. */
 
-import { signRequest } from '../../../node/control/signing/signed-request.ts'
-import { signerIn } from '../../../node/control/signing/signing.ts'
+import { signerIn, signRequest } from '../../../node/control/signing/signed-request.ts'
 import { ANY_CENTRE, commandAction } from '../service/protocol/signed-command.ts'
 
 /** @throws StackError `ERR_ACCESS` if the ticket has no usable key */

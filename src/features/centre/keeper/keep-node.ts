@@ -26,7 +26,7 @@ import {
 import { StackError } from '../../../stack/base/errors.ts'
 import { resetSocket } from '../../../stack/base/reset-socket.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
-import { withholdDescriptors } from '../../../stack/host/process/inherited-descriptors.ts'
+import { withholdDescriptors } from '../../../stack/host/process/processes.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { ProductConfig } from '../../shared/product-types.ts'
 import type { DiskImages } from '../managed/disk-images.ts'

@@ -1,7 +1,7 @@
 /** Chooses the sockets through which a node calls its centre. */
 
 import type { TlsTrust } from '../../../distributed/trust/tls/enable.ts'
-import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
+import { kernelAddressOf } from '../../../node/services/options.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'

@@ -5,7 +5,7 @@ import { configured, declaredServices, optionsOf, placedServices } from '../../.
 import type { Features } from '../../../node/features.ts'
 import { isGiven } from '../../../node/links/given-addresses.ts'
 import { staysOpen } from '../../../node/links/link-modules.ts'
-import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
+import { kernelAddressOf } from '../../../node/services/options.ts'
 import type { ProductConfig } from '../../shared/product-types.ts'
 
 /** Keys of a node file, as `hosts` or `services.echo`. */

@@ -4,8 +4,14 @@ import * as v from 'valibot'
 import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
 import { CENTRE_KEYS_RULE } from '../../../distributed/store/protocol/port.ts'
 import { onTcp } from '../../../node/services/declaration.ts'
-import { addressNeedsKernel, kernelKeys } from '../../../node/services/kernel-options.ts'
-import { from, portOption, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
+import {
+  addressNeedsKernel,
+  from,
+  kernelKeys,
+  portOption,
+  serviceOptions,
+  wholeNumber,
+} from '../../../node/services/options.ts'
 import { CENTRE_PORT, COMMANDS_RULE, NODES_RULE } from './protocol/settings.ts'
 
 const number = (min: number, max: number, standard: number, text: string) =>

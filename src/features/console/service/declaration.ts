@@ -1,6 +1,6 @@
 /** Declares the service `console`: the log, the plumbing, a shell and other terminals of a node, for people elsewhere. */
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
-import { addressNeedsKernel } from '../../../node/services/kernel-options.ts'
+import { addressNeedsKernel } from '../../../node/services/options.ts'
 import { consoleOptions } from './options.ts'
 
 export const consoleService = declareService({

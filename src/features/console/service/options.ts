@@ -1,8 +1,7 @@
 /** The options of the service `console`. */
 
 import * as v from 'valibot'
-import { kernelKeys } from '../../../node/services/kernel-options.ts'
-import { byName, from, portOption, serviceOptions } from '../../../node/services/options.ts'
+import { byName, from, kernelKeys, portOption, serviceOptions } from '../../../node/services/options.ts'
 
 export const CONSOLE_PORT = 7022
 /** The consoles that are not terminals of the node file. */

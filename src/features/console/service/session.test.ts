@@ -1,9 +1,9 @@
 import { Duplex } from 'node:stream'
 import { expect, it, onTestFinished } from 'vitest'
-import type { Terminal, TerminalEvents } from '../../../stack/host/process/terminal.ts'
 import type { StreamSocket } from '../../../stack/socket/stream-listener.ts'
 import { ConsoleClient } from './client.ts'
 import { ConsoleFrames, FRAME_DATA } from './protocol.ts'
+import type { Terminal, TerminalEvents } from './pty.ts'
 import type { ConsoleRecorder } from './recorder.ts'
 import { SharedSession } from './session.ts'
 

@@ -1,9 +1,9 @@
 /** A terminal that several clients share. It goes on without them. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { Terminal, TerminalEvents, TerminalSize } from '../../../stack/host/process/terminal.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import type { ConsoleClient } from './client.ts'
 import type { ConsoleJoin, ListedConsole } from './protocol.ts'
+import type { Terminal, TerminalEvents, TerminalSize } from './pty.ts'
 import { RecentOutput } from './recent-output.ts'
 import type { ConsoleRecorder } from './recorder.ts'
 import { Transcript } from './transcript.ts'

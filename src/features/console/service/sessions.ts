@@ -1,15 +1,15 @@
 /** The sessions of a node: starts them, finds them by name, and keeps its serial devices open. */
 import { randomBytes } from 'node:crypto'
-import { shortText } from '../../../node/control/signing/audit-details.ts'
+import { shortText } from '../../../node/control/signing/control-actions.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { Terminal, type TerminalEvents, type TerminalProgram } from '../../../stack/host/process/terminal.ts'
 import type { AuditDetail } from '../../../stack/transport/audit.ts'
 import type { ConsoleClient } from './client.ts'
 import type { ConsoleConfig } from './options.ts'
 import { PipedCommand } from './piped-command.ts'
 import type { ConsoleJoin, ListedConsole } from './protocol.ts'
+import { Terminal, type TerminalEvents, type TerminalProgram } from './pty.ts'
 import type { ConsoleRecorder } from './recorder.ts'
 import { type ConsoleSession, SharedSession } from './session.ts'
 

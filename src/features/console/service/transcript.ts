@@ -7,7 +7,7 @@ import { createHash, type Hash } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import { StackError } from '../../../stack/base/errors.ts'
 import { forShell } from '../../../stack/base/text/shell.ts'
-import type { TerminalSize } from '../../../stack/host/process/terminal.ts'
+import type { TerminalSize } from './pty.ts'
 import type { ConsoleRecorder } from './recorder.ts'
 
 /** Size at which the next file begins. */

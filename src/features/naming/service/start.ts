@@ -1,7 +1,7 @@
 /** Service naming for programs on a node. Names become available once their store is reachable. */
 
+import { onLinksThatWork } from '../../../distributed/serving/served-address.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { onLinksThatWork } from '../../../node/links/served-address.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

@@ -4,13 +4,13 @@ import * as v from 'valibot'
 import { locateStore, optionalStore, storeKeys } from '../../../distributed/serving/cluster-options.ts'
 import { declareClusterService } from '../../../distributed/serving/cluster-service.ts'
 import { onUdpAndTcp } from '../../../node/services/declaration.ts'
-import { kernel } from '../../../node/services/kernel-options.ts'
 import {
   addressOption,
   byName,
   callersOption,
   directoryOption,
   ipAddress,
+  kernel,
   portOption,
   wholeNumber,
 } from '../../../node/services/options.ts'

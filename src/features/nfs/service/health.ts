@@ -1,8 +1,8 @@
 /** What a file server needs to do its job: its directories, and the link of the address that its clients use. */
 
 import { SerialTask } from '../../../distributed/base/serial-task.ts'
+import { problemOfAny, ServedAddress } from '../../../distributed/serving/served-address.ts'
 import type { AddressLinks } from '../../../node/base/address-link.ts'
-import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { ExportHealth } from './export-health.ts'
 import type { NfsServerOptions } from './server.ts'

@@ -5,7 +5,7 @@ import { RpcServer } from '../../../distributed/rpc/server/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../../../distributed/rpc/stub-types.ts'
 import { type XdrCodec, XdrOpaque, xdrUint, xdrVoid } from '../../../distributed/rpc/xdr/index.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
-import { wrongLength } from '../../../tools/bench/harness/arrival.ts'
+import { wrongLength } from '../../../tools/bench/harness/harness.ts'
 import type { Calls, OneCall } from '../../../tools/bench/harness/loads.ts'
 import { BLOB_BYTES } from '../../../tools/bench/http/grpc.ts'
 

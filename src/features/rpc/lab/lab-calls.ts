@@ -3,9 +3,8 @@
 import { nullProcedure } from '../../../distributed/rpc/client/call.ts'
 import { RpcClient } from '../../../distributed/rpc/client/client.ts'
 import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../distributed/rpc/rpcbind/well-known.ts'
-import { Player, type Plays } from '../../../lab/player/player.ts'
+import { Player, type Plays, type SimStage } from '../../../lab/player/player.ts'
 import type { Requester } from '../../../lab/player/requests.ts'
-import type { SimStage } from '../../../lab/player/stage.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 
 const NULL_CALL = { ...nullProcedure(RPCBIND_PROGRAM, 4), name: 'RPCBPROC_NULL' }

@@ -9,7 +9,7 @@ import {
   type OptionProblem,
   onTcp,
 } from '../../../node/services/declaration.ts'
-import { addressHidesMember, addressNeedsKernel } from '../../../node/services/kernel-options.ts'
+import { addressHidesMember, addressNeedsKernel } from '../../../node/services/options.ts'
 import {
   machineEntry,
   machinesByName,

@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { STATE_MACHINE_PORT } from '../../../distributed/state-machine/port.ts'
-import { kernelKeys } from '../../../node/services/kernel-options.ts'
-import { byName, directoryOption, from, portOption } from '../../../node/services/options.ts'
+import { byName, directoryOption, from, kernelKeys, portOption } from '../../../node/services/options.ts'
 import { electionMsOption, snapshotBytesOption } from '../../store/service/store/group-options.ts'
 
 const MACHINES_MAX = 64

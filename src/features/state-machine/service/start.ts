@@ -9,7 +9,7 @@ import {
 import { isStateMachine, type StateMachine } from '../../../distributed/state-machine/definition.ts'
 import { MachineMember } from '../../../distributed/state-machine/member/member.ts'
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
-import { stackAddressOf } from '../../../node/services/kernel-options.ts'
+import { stackAddressOf } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import type { StateMachineEntries } from './options.ts'

@@ -9,7 +9,7 @@ import { scanRecords } from '../../../distributed/store/journal/scan.ts'
 import type { Members } from '../../../distributed/store/raft/raft-types.ts'
 import { MembersFound } from '../../../distributed/store/replication/restart-empty.ts'
 import { membersIn } from '../../../distributed/store/server/restored.ts'
-import type { StoredFile, StoredFiles } from '../../../lab/player/stage.ts'
+import type { StoredFile, StoredFiles } from '../../../lab/player/player.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 
 interface Journaled {

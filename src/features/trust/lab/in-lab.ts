@@ -1,7 +1,7 @@
 /** Trust in labs: each node gets a certificate of the lab's own authority at each start. */
 import * as v from 'valibot'
 import type { InprocCertifier, LabCertifier, LabHooks } from '../../../lab/lab-feature.ts'
-import type { RunningNodes } from '../../../lab/player/stage.ts'
+import type { RunningNodes } from '../../../lab/player/player.ts'
 import type { ProductConfig, ProductLabNode, ProductTopology } from '../../shared/product-types.ts'
 import type { LabAuthority } from './lab-authority.ts'
 import { installAuthority, joinedTrust, withLabAuthority } from './lab-renewal.ts'

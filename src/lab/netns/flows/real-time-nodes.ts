@@ -16,7 +16,7 @@ import {
   silence,
 } from '../../../node/flows/channel-client.ts'
 import type { FlowNode, OpenSink, OpenSource, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
-import { compiledFile } from '../../base/compiled-file.ts'
+import { compiledFile } from '../../../stack/host/package-path.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
 import { MARK_VARIABLE } from '../../state/marks.ts'
 import { isKernelHost } from '../../topology/is-kernel-host.ts'

@@ -1,8 +1,83 @@
-/** Describes a request of the control port for the audit log. The command that signs it and the node do this alike. */
+/**
+ * Describes a request for the audit log. The command that signs it and the node do this alike. Fields are chosen by name,
+ * so a new one stays out of the log.
+ */
 
-import type { AuditAction } from '../../../stack/transport/audit.ts'
+import type { AuditAction, AuditDetail } from '../../../stack/transport/audit.ts'
 import type { RpcOptions } from '../rpc-messages.ts'
-import { factsOf, namesOf } from './audit-details.ts'
+
+const TEXT_MAX = 256
+const FACTS_MAX = 32
+/** Largest number of written keys that one entry lists; further ones are counted. */
+const WRITES_MAX = 1_024
+
+const isStructure = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)
+
+export const shortText = (text: string): string =>
+  text.length <= TEXT_MAX ? text : `${text.slice(0, TEXT_MAX)}...`
+
+/** A text, number or truth value in a form for JSON; undefined for anything else. */
+function scalarOf(value: unknown): string | number | boolean | undefined {
+  if (typeof value === 'string') return shortText(value)
+  if (typeof value === 'bigint') return `${value}`
+  return typeof value === 'number' || typeof value === 'boolean' ? value : undefined
+}
+
+/**
+ * The fields with these names, and the same of the structures below them.
+ * @param depth - levels of structures to look into
+ */
+export function factsOf(value: unknown, names: ReadonlySet<string>, depth = 0): AuditDetail {
+  if (!isStructure(value)) return scalarOf(value) === undefined ? {} : { value: scalarOf(value) }
+  const facts = Object.entries(value).flatMap(([name, inner]): [string, unknown][] => {
+    if (!isStructure(inner))
+      return names.has(name) && (scalarOf(inner) ?? '') !== '' ? [[name, scalarOf(inner)]] : []
+    const below = depth > 0 && !Array.isArray(inner) ? factsOf(inner, names, depth - 1) : {}
+    return Object.keys(below).length === 0 ? [] : [[name, below]]
+  })
+  return Object.fromEntries(facts.slice(0, FACTS_MAX))
+}
+
+/** The names of a structure's fields, without their values. */
+export const namesOf = (value: unknown): string[] =>
+  isStructure(value) ? Object.keys(value).slice(0, FACTS_MAX).map(shortText) : []
+
+/** Keys are bytes; most are UTF-8. */
+function keyText(key: unknown): string {
+  const bytes = Buffer.from(String(key).slice(0, 4 * TEXT_MAX + 4), 'latin1')
+  const text = bytes.toString()
+  return shortText(text.includes('\uFFFD') ? `0x${bytes.toString('hex')}` : text)
+}
+
+/**
+ * The keys that a request of the store or of etcd may write, from both branches of its transactions.
+ * @returns null if it only reads
+ */
+export function writesOf(request: unknown): AuditDetail | null {
+  const writes: AuditDetail[] = []
+  let count = 0
+  const pending: [value: unknown, field: string, isElse: boolean][] = [[request, '', false]]
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    const [value, field, isElse] = next
+    if (!isStructure(value)) continue
+    const isPut = field === 'put' || field === 'requestPut'
+    if (!isPut && field !== 'remove' && field !== 'requestDeleteRange')
+      for (const [name, inner] of Object.entries(value).reverse())
+        pending.push([inner, name, isElse || name === 'failure'])
+    else if (++count <= WRITES_MAX) {
+      const end = value['end'] || value['rangeEnd']
+      writes.push({
+        ...(isPut
+          ? { put: keyText(value['key']), bytes: (value['value'] as Uint8Array).length }
+          : { remove: keyText(value['key']) }),
+        ...(end ? { until: keyText(end) } : {}),
+        ...(isElse ? { else: true } : {}),
+      })
+    }
+  }
+  return count === 0 ? null : { writes, ...(count > WRITES_MAX ? { more: count - WRITES_MAX } : {}) }
+}
 
 /** A request that may change something. @sealed */
 export interface ControlCall {

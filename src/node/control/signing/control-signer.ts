@@ -1,8 +1,7 @@
 /** Signs a command's requests to a node that keeps an audit log. */
 
 import { type ControlCall, contentOf, controlAction, type RpcDescriber } from './control-actions.ts'
-import { type RequestTarget, SIGNATURE_HEADER, signRequest } from './signed-request.ts'
-import { signerIn } from './signing.ts'
+import { type RequestTarget, SIGNATURE_HEADER, signerIn, signRequest } from './signed-request.ts'
 
 /**
  * @param ticket - path of the file with the user's key and certificate

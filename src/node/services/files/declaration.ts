@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
-import { type KernelBinding, kernel } from '../kernel-options.ts'
-import { addressOption, directoryOption, portOption } from '../options.ts'
+import { addressOption, directoryOption, type KernelBinding, kernel, portOption } from '../options.ts'
 
 /** Where a node's HTTP file server listens, and what it serves. */
 export interface FilesConfig extends KernelBinding {

@@ -9,8 +9,13 @@ import { checkConditions, rangeStillHolds, type Validators, validatorsOf } from 
 import { contentTypeOf } from './content-type.ts'
 import { listingPage, readListing } from './listing.ts'
 import { type ByteRange, contentRange, readRangeHeader } from './ranges.ts'
-import { directoryLocation, isHidden, readRequestPath } from './request-path.ts'
-import type { OpenResult, ServedDirectory } from './served-directory.ts'
+import {
+  directoryLocation,
+  isHidden,
+  type OpenResult,
+  readRequestPath,
+  type ServedDirectory,
+} from './served-directory.ts'
 
 /** Requests that got their whole answer, and those that got status 500. */
 export type RequestCounters = Record<'files-answered' | 'files-failed', number>

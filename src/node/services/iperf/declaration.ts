@@ -3,8 +3,13 @@
 import * as v from 'valibot'
 import { admitsPlainText } from '../../../stack/transport/trust.ts'
 import { declareService, onTcp, type RunningService } from '../declaration.ts'
-import { addressNeedsKernel, type KernelBinding, kernelBindingOf, kernelKeys } from '../kernel-options.ts'
-import { portOption } from '../options.ts'
+import {
+  addressNeedsKernel,
+  type KernelBinding,
+  kernelBindingOf,
+  kernelKeys,
+  portOption,
+} from '../options.ts'
 
 export const IPERF_PORT = 5_201
 

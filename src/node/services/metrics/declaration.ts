@@ -1,7 +1,6 @@
 /** Declares the service `metrics`: an HTTP port for Prometheus. It changes nothing, and serves no other path. */
 import { declareService, onTcp } from '../declaration.ts'
-import { addressNeedsKernel, kernelKeys } from '../kernel-options.ts'
-import { portOption, serviceOptions } from '../options.ts'
+import { addressNeedsKernel, kernelKeys, portOption, serviceOptions } from '../options.ts'
 
 const METRICS_PORT = 7391
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'

@@ -3,8 +3,14 @@
 import * as v from 'valibot'
 import { admitsPlainText } from '../../../stack/transport/trust.ts'
 import { declareService } from '../declaration.ts'
-import { addressNeedsKernel, type KernelBinding, kernelBindingOf, kernelKeys } from '../kernel-options.ts'
-import { portNumber, portOption } from '../options.ts'
+import {
+  addressNeedsKernel,
+  type KernelBinding,
+  kernelBindingOf,
+  kernelKeys,
+  portNumber,
+  portOption,
+} from '../options.ts'
 import { SmallServices } from './small-services.ts'
 import { StreamServices } from './stream-services.ts'
 

@@ -6,8 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 import { distFile } from '../package-path.ts'
 import { sharedNowUs } from '../shared-clock.ts'
-import { withholdDescriptors } from './inherited-descriptors.ts'
-import { descendantsOf, sendSignal, shellExitCode, statFields } from './processes.ts'
+import { descendantsOf, sendSignal, shellExitCode, statFields, withholdDescriptors } from './processes.ts'
 import type { EndedBy, GuardedProgram, GuardMessage, GuardOrder } from './program-guard.ts'
 
 export interface ProgramLeash {

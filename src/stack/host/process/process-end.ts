@@ -17,8 +17,7 @@ import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { shellQuoted } from '../../base/text/shell.ts'
 import { findProgram } from '../privilege.ts'
-import { withholdDescriptors } from './inherited-descriptors.ts'
-import { statFields } from './processes.ts'
+import { statFields, withholdDescriptors } from './processes.ts'
 
 /** Gives the waiting shell its command, so that a search of command lines finds only the process itself. */
 export const WAITER_VARIABLE = 'PUTNEXT_WAITS_FOR'

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { distFile } from '../package-path.ts'
-import { withholdDescriptors } from './inherited-descriptors.ts'
+import { withholdDescriptors } from './processes.ts'
 
 /** Environment variable that gives a guard the id of its nodes' process. */
 export const GUARD_VARIABLE = 'PUTNEXT_GUARD_OF'

@@ -23,7 +23,6 @@ import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { type CloseReason, closeError } from '../../transport/close-reason.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
-import type { Admission } from '../../transport/gate.ts'
 import type { SocketName } from '../../transport/names.ts'
 import {
   CONN_CON,
@@ -41,6 +40,7 @@ import type { ConnectionSettings } from '../../transport/settings.ts'
 import type { StateName } from '../../transport/states.ts'
 import type { TcpInfo } from '../../transport/tcp-info.ts'
 import type { TcpConnectOptions } from '../../transport/tcp-options.ts'
+import type { Admission } from '../../transport/trust.ts'
 import { checkMessage, checkOwned } from './arguments.ts'
 import { openTcp } from './open.ts'
 

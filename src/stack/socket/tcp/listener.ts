@@ -8,18 +8,18 @@ import { getq } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type OpenOptions, Stream } from '../../streams/stream.ts'
 import type { ListeningEnd } from '../../transport/ends.ts'
+import type { SocketName } from '../../transport/names.ts'
+import { openAs, portClaimsOf } from '../../transport/port-claims.ts'
+import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../../transport/primitives.ts'
+import type { ConnectionSettings } from '../../transport/settings.ts'
+import type { TcpListenOptions } from '../../transport/tcp-options.ts'
 import {
   type GateOptions,
   gatedPort,
   gateOf,
   type SealedBacklog,
   sealedListeners,
-} from '../../transport/gate.ts'
-import type { SocketName } from '../../transport/names.ts'
-import { openAs, portClaimsOf } from '../../transport/port-claims.ts'
-import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../../transport/primitives.ts'
-import type { ConnectionSettings } from '../../transport/settings.ts'
-import type { TcpListenOptions } from '../../transport/tcp-options.ts'
+} from '../../transport/trust.ts'
 import { listenDriver } from '../listen-driver.ts'
 import { TcpConnection } from './connection.ts'
 import { openTcp } from './open.ts'

@@ -1,9 +1,9 @@
 /** The candidates of `putnext bench exec`: programs that give a command a network through the host's sockets. */
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { compiledFile } from '../../../lab/base/compiled-file.ts'
 import { processesInside } from '../../../lab/state/marks.ts'
 import { enterWords } from '../../../stack/host/enter.ts'
+import { compiledFile } from '../../../stack/host/package-path.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { tuneKernel } from '../harness/network.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { drain } from './arrival.ts'
+import { drain } from './harness.ts'
 
 it('waits for the last byte, and fails if it does not come', async () => {
   let pending = 3

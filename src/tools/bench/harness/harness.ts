@@ -1,5 +1,10 @@
-/** The arms that a benchmark compares, and the times of their loads. */
-import type { StackError } from '../../../stack/base/errors.ts'
+/**
+ * The arms that a benchmark compares, the times of their loads, and the checks that their data has arrived. A benchmark
+ * that loses data fails, because its rate would mean nothing.
+ */
+
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../../stack/base/errors.ts'
 import type { LoadSeconds } from './loads.ts'
 
 export interface LoadTimes extends LoadSeconds {
@@ -65,4 +70,24 @@ export interface ScenarioTiming {
   readonly keep?: boolean
   /** The arms mostly wait for a slow link, so all arms of all such scenarios run side by side. */
   readonly mostlyWaits?: boolean
+}
+
+export const wrongLength = (arrived: number, sent: number): StackError =>
+  new StackError('ERR_PROTOCOL', `${arrived} of ${sent} bytes arrived`)
+
+/** @throws StackError `ERR_PROTOCOL` */
+export function requireSameDigest({ sent, arrived }: Readonly<Record<'sent' | 'arrived', string>>): void {
+  if (sent !== arrived)
+    throw new StackError('ERR_PROTOCOL', `other bytes arrived (${arrived}) than were sent (${sent})`)
+}
+
+/**
+ * Waits until a sender has no data left.
+ * @param pendingBytes - returns the bytes that were written, and have not arrived
+ * @throws StackError `ERR_TIMED_OUT`
+ */
+export async function drain(pendingBytes: () => number, limitMs = TIMEOUT_MS): Promise<void> {
+  for (const end = performance.now() + limitMs; pendingBytes() > 0; await delay(1))
+    if (performance.now() > end)
+      throw new StackError('ERR_TIMED_OUT', `${pendingBytes()} bytes were sent, but did not arrive`)
 }

@@ -6,7 +6,7 @@ import { createRequire } from 'node:module'
 import type { Server as NetServer } from 'node:net'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { createServer, serve } from '../../../stack/socket/net/net.ts'
-import { wrongLength } from '../harness/arrival.ts'
+import { wrongLength } from '../harness/harness.ts'
 import type { Calls } from '../harness/loads.ts'
 import { callGrpc, importGrpc, makeGrpcServer, serveGrpc } from './grpc.ts'
 

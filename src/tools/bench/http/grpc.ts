@@ -5,7 +5,7 @@
 
 import type { Server } from '@grpc/grpc-js'
 import { StackError } from '../../../stack/base/errors.ts'
-import { wrongLength } from '../harness/arrival.ts'
+import { wrongLength } from '../harness/harness.ts'
 import type { Calls } from '../harness/loads.ts'
 
 /** Size of a large result. */

@@ -6,8 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import type { EndCopies, EndUsed } from '../end/end-types.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
-import { requireSameDigest } from '../harness/arrival.ts'
-import { type Arm, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, requireSameDigest, TIMEOUT_MS } from '../harness/harness.ts'
 import {
   ensurePair,
   LEFT_STACK,

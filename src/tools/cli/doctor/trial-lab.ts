@@ -2,12 +2,12 @@
 
 import { spawnSync } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
-import { compiledFile } from '../../../lab/base/compiled-file.ts'
 import { findAccess } from '../../../lab/netns/privileges.ts'
 import { redirectFrames } from '../../../lab/netns/redirects.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { LinkControl } from '../../../stack/host/netlink/links.ts'
+import { compiledFile } from '../../../stack/host/package-path.ts'
 import { loadShim, type Shim } from '../../../stack/host/shim.ts'
 import {
   OFFLOAD_CSUM,

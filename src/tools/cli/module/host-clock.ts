@@ -1,7 +1,7 @@
 /** Finds hooks that read the host's clock, which does not follow a simulation. It sees only the hooks' own text. */
 import { kindOf, originOf } from '../../../stack/checks/declaration.ts'
+import { codeOf, hooksOf, memberAt } from '../../../stack/checks/definition.ts'
 import { KINDS, type KindName } from '../../../stack/checks/kinds.ts'
-import { codeOf, hooksOf, memberAt } from '../../../stack/checks/members.ts'
 
 const HOST_CLOCK = /\b(Date\.now\(\)|new Date\(\)|performance\.now\(\)|process\.hrtime)/
 

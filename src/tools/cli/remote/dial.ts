@@ -1,11 +1,121 @@
-/** How commands call a host that the user named: through a node, or over this machine's sockets. */
+/** Parses a host and port of the command line, and calls it: through a node, or over this machine's sockets. */
+
+import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient } from '../../../node/control/client.ts'
+import { formerHostIn } from '../../../stack/base/address/former-names.ts'
+import { addressesOfHost } from '../../../stack/base/address/hosts.ts'
+import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { callName } from '../../../stack/base/call-name.ts'
-import { calledName, type FoundHost, findHost } from './host-port.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { nearest } from '../../../stack/base/text/did-you-mean.ts'
+import { UsageError } from '../exit-codes.ts'
+
+/** Maximum number of ports per command. */
+const PORTS_MAX = 1_024
+
+/** @throws UsageError */
+export function parsePort(text: string | undefined): number {
+  const number = /^[0-9]+$/.test(text ?? '') ? Number(text) : 0
+  if (isPort(number)) return number
+  throw new UsageError(`"${text ?? ''}" is not a port`)
+}
+
+/** Parses a port (`80`) or a range (`20-25`). @throws UsageError */
+export function portsOf(text: string | undefined): number[] {
+  const [from, to, more] = (text ?? '').split('-')
+  if (to === undefined) return [parsePort(from)]
+  const [first, last] = [parsePort(from), parsePort(to)]
+  if (more !== undefined || last < first)
+    throw new UsageError(`"${text}" is not a range of ports`, 'write 20-25')
+  if (last - first >= PORTS_MAX) throw new UsageError(`"${text}": at most ${PORTS_MAX} ports at once`)
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i)
+}
+
+/** A host as the user gave it, and its addresses: at least one, the preferred one first. */
+export interface FoundHost {
+  readonly name: string
+  readonly addresses: readonly string[]
+}
+
+/**
+ * @param client - a node, which may know more names, such as those of its lab; null for this machine's resolver
+ * @throws StackError `ERR_NOT_FOUND`
+ */
+export async function findHost(
+  client: ControlClient | null,
+  name: string,
+  family: 0 | 4 | 6 = 0,
+): Promise<FoundHost> {
+  const bare = unbracketed(name)
+  if (isIP(bare.replace(/%.*$/, '')) !== 0) return { name, addresses: [bare] }
+  return {
+    name,
+    addresses: await (client === null ? foundHere(name, family) : foundThrough(client, name, family)),
+  }
+}
+
+async function foundThrough(
+  client: ControlClient,
+  name: string,
+  family: 0 | 4 | 6,
+): Promise<readonly string[]> {
+  const { hosts, dns } = await client.status()
+  const own = addressesOfHost(hosts, name).filter(address => family === 0 || isIP(address) === family)
+  if (own.length > 0) return own
+  const edit = formerHostIn(hosts, name)
+  if (edit !== undefined) throw new StackError('ERR_NOT_FOUND', `there is no host ${name}`, { hint: edit })
+  const asks = dns.servers.length > 0
+  const found = asks ? foundBy(client, name, family, dns.servers) : foundHere(name, family)
+  return await found.catch((error: StackError) => {
+    const near = error.code === 'ERR_NOT_FOUND' ? nearest(name, Object.keys(hosts)) : null
+    if (near === null && asks) throw error
+    const hint =
+      near === null
+        ? 'give an IP address, or a name that the node knows: it has no DNS server'
+        : `did you mean "${near}"?`
+    throw new StackError('ERR_NOT_FOUND', error.message, { cause: error, hint })
+  })
+}
+
+const unbracketed = (name: string): string => name.replace(/^\[(.*)\]$/, '$1')
+
+/** The option that makes TLS check the name that the user gave; none for an address. */
+export const calledName = (host: string): { serverName?: string } =>
+  isIP(unbracketed(host).replace(/%.*$/, '')) === 0 ? { serverName: host } : {}
+
+/** Resolves a name as the node's own sockets would, without falling back to this machine's resolver. */
+async function foundBy(
+  client: ControlClient,
+  name: string,
+  family: 0 | 4 | 6,
+  servers: readonly string[],
+): Promise<readonly string[]> {
+  const { addresses: found, why } = await client.lookUp(name, family)
+  if (found?.[0] !== undefined) return found
+  const asked = servers.join(', ')
+  throw found === null
+    ? new StackError('ERR_TIMED_OUT', why ?? `the node's DNS servers do not answer for ${name}: ${asked}`, {
+        hint: 'give an IP address, check those servers, or name others under "dns" in the node file',
+      })
+    : new StackError('ERR_NOT_FOUND', `the node finds no address for the name ${name}`, {
+        hint: `it looks in its hosts, and asks ${asked}`,
+      })
+}
+
+async function foundHere(name: string, family: 0 | 4 | 6): Promise<readonly string[]> {
+  try {
+    return [...new Set((await lookup(name, { family, all: true })).map(({ address }) => address))]
+  } catch (cause) {
+    throw new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
+      cause,
+      hint: 'give an IP address; names are looked up by the host that this command runs on',
+    })
+  }
+}
 
 /** Longest search for the address that accepts connections, in ms. */
 const PROBE_MS = 2_000

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest'
 import type { ControlClient } from '../../../node/control/client.ts'
-import { findHost } from './host-port.ts'
+import { findHost } from './dial.ts'
 
 // The resolver of this host would ask servers outside.
 const lookup = vi.hoisted(() => vi.fn(() => Promise.reject(new Error('ENOTFOUND'))))

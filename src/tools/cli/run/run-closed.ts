@@ -1,8 +1,7 @@
 /** Runs the program of `putnext run` in a closed network, so that only the node leads out of it. */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { closedNetworkWords, execErrno } from '../../../stack/host/closed-network.ts'
-import { serveDoor } from '../../../stack/host/serve-door.ts'
+import { closedNetworkWords, execErrno, serveDoor } from '../../../stack/host/closed-network.ts'
 import { type ChildOptions, cannotRun, runChild } from './child.ts'
 
 /** @returns the program's exit code @throws StackError if the network cannot be made, or the program cannot be run */

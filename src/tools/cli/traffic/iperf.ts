@@ -12,7 +12,7 @@ import { congestionNamed } from '../../../stack/transport/congestion/controls.ts
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
-import { findHost } from '../remote/host-port.ts'
+import { findHost } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { endSoFar, totalsSoFar } from './iperf-so-far.ts'
 

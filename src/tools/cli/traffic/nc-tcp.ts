@@ -6,8 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { dialNode } from '../remote/dial.ts'
-import { type FoundHost, findHost, parsePort, portsOf } from '../remote/host-port.ts'
+import { dialNode, type FoundHost, findHost, parsePort, portsOf } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SCAN_TIMEOUT_MS = 5_000

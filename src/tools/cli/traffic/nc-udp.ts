@@ -4,8 +4,7 @@ import type { Duplex } from 'node:stream'
 import { DatagramReader, frameDatagram } from '../../../node/control/datagram-frames.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { chooseAddress } from '../remote/dial.ts'
-import { parsePort } from '../remote/host-port.ts'
+import { chooseAddress, parsePort } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SILENCE_MS = 1_000

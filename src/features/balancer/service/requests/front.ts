@@ -8,7 +8,7 @@ import { Timer } from '../../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { TcpConnection } from '../../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../../stack/socket/tcp/listener.ts'
-import { sealedListeners } from '../../../../stack/transport/gate.ts'
+import { sealedListeners } from '../../../../stack/transport/trust.ts'
 import type { BackendTargets } from './backend-targets.ts'
 
 /** Maximum client connections per farm. */

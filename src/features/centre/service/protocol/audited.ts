@@ -1,7 +1,7 @@
 /** The calls of a centre that an audit log records. */
 
 import { auditedCalls } from '../../../../distributed/trust/audit/audited-calls.ts'
-import { factsOf, shortText } from '../../../../node/control/signing/audit-details.ts'
+import { factsOf, shortText } from '../../../../node/control/signing/control-actions.ts'
 import type { AuditDetail } from '../../../../stack/transport/audit.ts'
 import { type CommandCall, commandsV1Procedures } from './centre-types.ts'
 import { refusedReply } from './replies.ts'

@@ -7,11 +7,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { readPublicKey } from '../../../../distributed/trust/signatures/signed-files.ts'
 import type { TlsTrust } from '../../../../distributed/trust/tls/enable.ts'
 import type { RunningService } from '../../../../node/services/declaration.ts'
-import {
-  type KernelBinding,
-  kernelAddressOf,
-  stackAddressOf,
-} from '../../../../node/services/kernel-options.ts'
+import { type KernelBinding, kernelAddressOf, stackAddressOf } from '../../../../node/services/options.ts'
 import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../../stack/base/errors.ts'

@@ -1,7 +1,7 @@
 /** The commands for a node's machine: `centre.console` finds its console, and `centre.power` switches it. */
 import * as v from 'valibot'
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
-import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
+import { kernelAddressOf } from '../../../../node/services/options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
 import { type ConsoleAddress, consoleOptions, shellAdvice } from '../../../console/service/options.ts'

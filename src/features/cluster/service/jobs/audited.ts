@@ -1,7 +1,7 @@
 /** The calls of jobs that an audit log records. Reads and the transfer of files are left out. */
 
 import { auditedCalls } from '../../../../distributed/trust/audit/audited-calls.ts'
-import { shortText } from '../../../../node/control/signing/audit-details.ts'
+import { shortText } from '../../../../node/control/signing/control-actions.ts'
 import type { StackError } from '../../../../stack/base/errors.ts'
 import type { AuditDetail } from '../../../../stack/transport/audit.ts'
 import { jobsV1Procedures, type Order, type Submitted } from './jobs-types.ts'

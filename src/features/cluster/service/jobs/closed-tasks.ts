@@ -1,7 +1,6 @@
 /** Keeps the tasks of a job with `onStack` off the machine's network, as `putnext run` does with its program. */
 import { StackError } from '../../../../stack/base/errors.ts'
-import { closedNetworkWords } from '../../../../stack/host/closed-network.ts'
-import { type Door, serveDoor } from '../../../../stack/host/serve-door.ts'
+import { closedNetworkWords, type Door, serveDoor } from '../../../../stack/host/closed-network.ts'
 
 export interface TaskNetwork {
   /** The words before the task's command. */

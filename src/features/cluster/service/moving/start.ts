@@ -1,7 +1,7 @@
 /** Starts the user services that a node can run. */
 
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
-import { lostLinkCheck } from '../../../../node/links/served-address.ts'
+import { lostLinkCheck } from '../../../../distributed/serving/served-address.ts'
 import type { RunningService } from '../../../../node/services/declaration.ts'
 import { names as naming } from '../../../naming/service/declaration.ts'
 import { HostedService } from './hosted-service.ts'

@@ -5,8 +5,14 @@ import { declareClusterService } from '../../../../distributed/serving/cluster-s
 import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS } from '../../../../node/dns/constants.ts'
 import { isDnsName } from '../../../../node/dns/names-text.ts'
 import { onUdpAndTcp } from '../../../../node/services/declaration.ts'
-import { addressNeedsKernel, kernelKeys } from '../../../../node/services/kernel-options.ts'
-import { ipAddress, portNumber, portOption, wholeNumber } from '../../../../node/services/options.ts'
+import {
+  addressNeedsKernel,
+  ipAddress,
+  kernelKeys,
+  portNumber,
+  portOption,
+  wholeNumber,
+} from '../../../../node/services/options.ts'
 import type { DnsConfig } from './start.ts'
 
 const DOMAIN = 'lan'

@@ -3,7 +3,7 @@
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { DNS_PORT, DNS_TLS_PORT } from '../../../../node/dns/constants.ts'
 import type { RunningService } from '../../../../node/services/declaration.ts'
-import type { KernelBinding } from '../../../../node/services/kernel-options.ts'
+import type { KernelBinding } from '../../../../node/services/options.ts'
 import { admitsPlainText, trustOf } from '../../../../stack/transport/trust.ts'
 import { names as naming } from '../declaration.ts'
 import { DnsServer } from './server.ts'

@@ -8,8 +8,7 @@ import type { FoundStore } from '../../../../distributed/store/client/identity.t
 import type { ControlClient } from '../../../../node/control/client.ts'
 import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../stack/base/errors.ts'
-import { chooseAddress } from '../../../../tools/cli/remote/dial.ts'
-import { calledName } from '../../../../tools/cli/remote/host-port.ts'
+import { calledName, chooseAddress } from '../../../../tools/cli/remote/dial.ts'
 import { loadRpcDescriber } from '../../../audit/rpc-describer.ts'
 import type { rpcRoute } from '../../../rpc/control-rpc.ts'
 

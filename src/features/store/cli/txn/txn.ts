@@ -6,7 +6,7 @@ import { parseAddress } from '../../../../stack/base/address/address.ts'
 import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { parsePort } from '../../../../tools/cli/remote/host-port.ts'
+import { parsePort } from '../../../../tools/cli/remote/dial.ts'
 import { chosen, inLine, keyText, leaderApi } from '../../../shared/cli/remote/node-store.ts'
 
 const STAGES: Readonly<Record<OpenStage, string>> = {

@@ -2,7 +2,7 @@
 
 import type { Served } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
-import { factsOf, writesOf } from '../../../../node/control/signing/audit-details.ts'
+import { factsOf, writesOf } from '../../../../node/control/signing/control-actions.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../../../stack/transport/audit.ts'
 import type { EtcdCallers } from './callers.ts'

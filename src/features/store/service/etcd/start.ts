@@ -1,7 +1,7 @@
 /** Starts the etcd API for a node's store. */
 
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
-import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
+import { kernelAddressOf } from '../../../../node/services/options.ts'
 import type { CallerGate, Callers } from '../../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { SingleStore, schemeOf, urlOf } from './etcd-store.ts'

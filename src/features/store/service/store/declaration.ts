@@ -1,8 +1,10 @@
 /** Declares the service `store`: keys, leases and transactions, on this node or kept in etcd. */
 
 import * as v from 'valibot'
-import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
-import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
+import {
+  type ClusterServiceContext,
+  declareClusterService,
+} from '../../../../distributed/serving/cluster-service.ts'
 import { RAFT_RULE, STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../../../distributed/store/server/client-limits.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
@@ -10,11 +12,14 @@ import { onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressHidesMember,
   addressNeedsKernel,
+  directoryOption,
+  from,
   type KernelBinding,
   kernelKeys,
+  portOption,
+  size,
   stackAddressOf,
-} from '../../../../node/services/kernel-options.ts'
-import { directoryOption, from, portOption, size } from '../../../../node/services/options.ts'
+} from '../../../../node/services/options.ts'
 import type { Callers } from '../../../../stack/socket/caller-gate.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'

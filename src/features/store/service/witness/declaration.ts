@@ -6,10 +6,12 @@ import { WITNESS_PORT } from '../../../../distributed/store/device/port.ts'
 import { onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressNeedsKernel,
+  directoryOption,
+  from,
   type KernelBinding,
   kernelKeys,
-} from '../../../../node/services/kernel-options.ts'
-import { directoryOption, from, portOption } from '../../../../node/services/options.ts'
+  portOption,
+} from '../../../../node/services/options.ts'
 import type { Callers } from '../../../../stack/socket/caller-gate.ts'
 
 /** Configuration of a witness, which keeps state for the clusters in which it has the third vote. */

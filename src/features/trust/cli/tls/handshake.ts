@@ -16,8 +16,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { dialKernel, dialNode, rpcQuery } from '../../../../tools/cli/remote/dial.ts'
-import { findHost, parsePort } from '../../../../tools/cli/remote/host-port.ts'
+import { dialKernel, dialNode, findHost, parsePort, rpcQuery } from '../../../../tools/cli/remote/dial.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 
 const TIMEOUT_MS = 5_000

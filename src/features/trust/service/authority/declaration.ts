@@ -3,8 +3,14 @@
 import * as v from 'valibot'
 import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
 import { onTcp } from '../../../../node/services/declaration.ts'
-import { addressNeedsKernel, kernelKeys } from '../../../../node/services/kernel-options.ts'
-import { directoryOption, ipAddress, portOption, timeOption } from '../../../../node/services/options.ts'
+import {
+  addressNeedsKernel,
+  directoryOption,
+  ipAddress,
+  kernelKeys,
+  portOption,
+  timeOption,
+} from '../../../../node/services/options.ts'
 import { isNamePattern } from './policy.ts'
 import { AUTHORITY_PORT, type AuthorityConfig } from './settings.ts'
 

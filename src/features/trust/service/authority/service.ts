@@ -22,7 +22,7 @@ import {
   type WebRequest,
   WebServer,
 } from '../../../../node/services/http1/server.ts'
-import { KERNEL_ADDRESS } from '../../../../node/services/kernel-options.ts'
+import { KERNEL_ADDRESS } from '../../../../node/services/options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { callGuarded } from '../../../../stack/base/rethrow.ts'
 import { isPem } from '../../../../stack/base/text/pem.ts'

@@ -1,5 +1,5 @@
 /** The options of an authority, and the constants that its clients share. */
-import type { KernelBinding } from '../../../../node/services/kernel-options.ts'
+import type { KernelBinding } from '../../../../node/services/options.ts'
 
 export const AUTHORITY_PORT = 7443
 /** The reason codes of RFC 5280 §5.3.1 that concern a holder. */

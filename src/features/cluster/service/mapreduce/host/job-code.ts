@@ -1,13 +1,13 @@
 /** The code of the one job that a thread serves. A task fails unless it has run the code that was submitted. */
 import { lstatSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { noteReads, requiredFiles } from '../../../../../stack/host/file/loaded-files.ts'
 import { PACKAGE_ROOT } from '../../../../../stack/host/package-path.ts'
 import type { PinnedInput, PinnedSpec } from '../job/pinned-spec.ts'
 import { type CodeFile, StepKind } from '../mapreduce-types.ts'
 import { loadSteps, type VerifiedSteps } from '../steps/load-steps.ts'
 import type { JobSteps } from '../task/task.ts'
 import { changedError, SubmittedFile } from './file-version.ts'
+import { noteReads, requiredFiles } from './loaded-files.ts'
 
 /** Files that the kernel makes up, whose times say nothing. */
 const VIRTUAL = /^\/(?:proc|sys|dev)\//

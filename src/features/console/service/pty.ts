@@ -2,11 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs'
 import { ReadStream } from 'node:tty'
-import { StackError } from '../../base/errors.ts'
-import { type Advice, hostError, orThrow } from '../host-error.ts'
-import { loadShim, type Shim, shimHint } from '../shim.ts'
-import { withholdDescriptors } from './inherited-descriptors.ts'
-import { hangUpSession, shellExitCode } from './processes.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { type Advice, hostError, orThrow } from '../../../stack/host/host-error.ts'
+import { hangUpSession, shellExitCode, withholdDescriptors } from '../../../stack/host/process/processes.ts'
+import { loadShim, type Shim, shimHint } from '../../../stack/host/shim.ts'
 
 export interface TerminalSize {
   readonly columns: number

@@ -1,11 +1,7 @@
 /** Whether clients can reach an address at which a service of this node answers, or would answer after a failover. */
 
-import type { AddressLink, AddressLinks } from '../base/address-link.ts'
-import { isUnplugged } from './carrier.ts'
-import { linkState } from './link-status.ts'
-
-export const isDown = (link: AddressLink): boolean =>
-  !link.isUp || isUnplugged(link.stream) || linkState(link) !== 'up'
+import type { AddressLinks } from '../../node/base/address-link.ts'
+import { isDown } from '../../node/links/link-status.ts'
 
 export class ServedAddress {
   readonly address: string

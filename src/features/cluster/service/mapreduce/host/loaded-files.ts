@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { CODE_URL } from '../package-path.ts'
+import { CODE_URL } from '../../../../../stack/host/package-path.ts'
 
 /** Returns the CommonJS and JSON modules that this thread has loaded. */
 export const requiredFiles = (): string[] => Object.keys(createRequire(CODE_URL).cache)
