@@ -14,7 +14,7 @@ export interface Allocation {
   readonly kept: number
 }
 
-/** What compiles the loop allocates, and on a busy machine it may come late; what the loop allocates shows every time. */
+/** The compiler allocates too, but only until the loop is optimized. What the loop allocates shows every time. */
 const MEASUREMENTS_MAX = 6
 /** Less than any object for each run would take. */
 const NOTHING_BYTES = 2
@@ -23,6 +23,8 @@ const WARM_RUNS_MAX = 16_000
 
 /**
  * What a loop allocates on the JavaScript heap, whether it keeps it or not: the least of several measurements.
+ * Run Node with `--single-threaded`. Otherwise V8 compiles and sweeps on other threads, and the machine's load decides
+ * how much of that work falls into a measurement.
  * @param loop - called to warm up, then to measure, with the number of runs to do
  * @param measurements - the most; one is enough for a loop that is known to allocate
  */

@@ -35,7 +35,8 @@ async function run<Result>(line: string, output: OutputOptions = {}): Promise<Re
   const main = join(dir, output.preserveModules ? 'test/heap' : '', `${program}.js`)
   // V8's coverage, with which calls.ts counts, is coarser for cached code.
   const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' }
-  return JSON.parse(execFileSync(process.execPath, [main, ...words], { cwd: ROOT, env }).toString())
+  const args = ['--single-threaded', main, ...words]
+  return JSON.parse(execFileSync(process.execPath, args, { cwd: ROOT, env }).toString())
 }
 
 describe('heap', () => {
@@ -72,7 +73,8 @@ describe('heap', () => {
   })
 
   it('the example NAT allocates nothing, whatever the form of its packets', () => {
-    const output = execFileSync(process.execPath, ['scripts/measure/time-nat.mjs', '--heap'], { cwd: ROOT })
+    const args = ['--single-threaded', 'scripts/measure/time-nat.mjs', '--heap']
+    const output = execFileSync(process.execPath, args, { cwd: ROOT })
     const { bytesPerRun, collections } = JSON.parse(output.toString()) as Allocation
     expect(bytesPerRun).toBeLessThan(2)
     expect(collections).toBe(0)

@@ -6,7 +6,7 @@ import { bundled } from '../support/bundled.ts'
 
 it('10^6 null calls and replies, as messages and records, allocate nothing', async () => {
   const input = await bundled(join(import.meta.dirname, 'null-calls.ts'))
-  const output = execFileSync(process.execPath, ['--input-type=module'], { input })
+  const output = execFileSync(process.execPath, ['--single-threaded', '--input-type=module'], { input })
   const { bytesPerRun, collections, kept } = JSON.parse(output.toString()) as Allocation
   expect(bytesPerRun).toBeLessThan(2)
   expect(collections).toBe(0)
