@@ -16,7 +16,7 @@ it('no counters are a literal object, which has no classes', () => {
 })
 
 it('only the record of failures logs failed code', () => {
-  const logs = /(?:event|codeEvent|events\.add)\(\s*'\w+',[^,]*'stream\.(?:module|close)-fault'/
+  const logs = /(?:event|events\.add)\(\s*'\w+',[^,]*'stream\.(?:module|close)-fault'/
   expect(sources.filter(({ text }) => logs.test(text)).map(({ path }) => path)).toEqual([
     'stack/checks/code-failure.ts',
   ])

@@ -9,9 +9,7 @@ import { KINDS, type KindName, promiseRule } from './kinds.ts'
 
 interface Log {
   readonly deviations?: Deviations
-  event(level: 'warn', name: string, text: string): void
-  /** Absent from the host of a protocol core, which has no runtime. */
-  codeEvent?(level: 'warn', name: string, text: string, cause: EventCause): void
+  event(level: 'warn', name: string, text: string, cause?: EventCause): void
 }
 
 interface Named {
@@ -127,9 +125,7 @@ export class HookRunner<Definition extends Named = Named> {
   private warn(hook: string, text: string): boolean {
     const { name } = this.definition
     if (!isFirstWarning(this.log, name, hook)) return false
-    const event = ['warn', 'module.async-hook', `${name}: ${text}`] as const
-    if (this.log.codeEvent) this.log.codeEvent(...event, { hook, problem: text })
-    else this.log.event(...event)
+    this.log.event('warn', 'module.async-hook', `${name}: ${text}`, { hook, problem: text })
     return true
   }
 }

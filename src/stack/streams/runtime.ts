@@ -322,20 +322,14 @@ export class Runtime {
     this.watcher?.mark(mark)
   }
 
-  /** Reports an event to the listener. Not for the data path. */
-  event(level: StackEvent['level'], name: string, text: string): void {
+  /** Reports an event to the listener. Not for the data path. @param cause - for an event about a user's code */
+  event(level: StackEvent['level'], name: string, text: string, cause?: EventCause): void {
     if (!EVENT_LEVELS.includes(level) || typeof name !== 'string' || typeof text !== 'string')
       throw new TypeError(
         `runtime.event needs a level (${EVENT_LEVELS.join(', ')}), a name and a text, as in runtime.event('warn', 'mine.full', 'no room')`,
       )
-    callGuarded(() => this.onEvent({ at: this.clock.now(), level, name, text }))
-  }
-
-  /** Reports an event about a user's code. @internal */
-  codeEvent(level: StackEvent['level'], name: string, text: string, cause: EventCause): void {
-    const event = Object.defineProperty({ at: this.clock.now(), level, name, text }, 'cause', {
-      value: cause,
-    })
+    const event = { at: this.clock.now(), level, name, text }
+    if (cause !== undefined) Object.defineProperty(event, 'cause', { value: cause })
     callGuarded(() => this.onEvent(event))
   }
 }
