@@ -1,4 +1,5 @@
 /** A lab whose nodes all run in one process, in real time or as a paced simulation. */
+
 import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -7,6 +8,7 @@ import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
 import type { PlayedLab } from '../play/play.ts'
+import { capabilitiesOf } from '../state/lab-kind.ts'
 import type { LabEvent, LabNode } from '../topology/topology.ts'
 import { type LabCaller, type LabFault, LabHandle, type LabProblem, type NodeRemedy } from './lab-handle.ts'
 
@@ -45,7 +47,7 @@ export class LabInOneProcess extends LabHandle {
   }
 
   override async accepts(event: LabEvent): Promise<boolean> {
-    return this.topology.mode === 'sim' || (await super.accepts(event))
+    return capabilitiesOf(this.topology).hasVirtualTime || (await super.accepts(event))
   }
 
   async apply({ words }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {

@@ -1,6 +1,6 @@
 /** The kinds of running lab. `../kinds` has the implementation of each. */
 import { isSpread } from '../topology/placement.ts'
-import { isInOneProcess, type Topology } from '../topology/topology.ts'
+import { isInOneProcess, type LabMode, type Topology } from '../topology/topology.ts'
 
 /** A `share` is the part of a lab on several machines that one of these machines runs. */
 export type LabKind = 'namespaces' | 'one-process' | 'machines' | 'share'
@@ -27,3 +27,19 @@ export function labKind(topology: Topology | null): LabKind {
 }
 
 export const traitsOf = (topology: Topology | null): KindTraits => TRAITS[labKind(topology)]
+
+/** What a lab can do, on however many machines it runs. */
+export interface LabCapabilities {
+  /** The lab is a simulation: it has a pace, and plays every event of a lab file. */
+  readonly hasVirtualTime: boolean
+  /** The web UI may offer `power-off`. */
+  readonly offersPowerOff: boolean
+}
+
+const CAPABILITIES: Readonly<Record<LabMode, LabCapabilities>> = {
+  netns: { hasVirtualTime: false, offersPowerOff: true },
+  inproc: { hasVirtualTime: false, offersPowerOff: false },
+  sim: { hasVirtualTime: true, offersPowerOff: true },
+}
+
+export const capabilitiesOf = ({ mode }: Pick<Topology, 'mode'>): LabCapabilities => CAPABILITIES[mode]

@@ -1,5 +1,6 @@
 /** A feed gives the entries of a lab to a timeline or to a recording. */
 
+import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
@@ -35,8 +36,8 @@ export interface Feed {
 }
 
 /** The {@link Feed.origin} of a lab in one process. */
-export const originInOneProcess = ({ mode, seed }: Topology): string =>
-  mode === 'sim' ? `virtual time, seed ${seed}` : 'one process'
+export const originInOneProcess = (topology: Topology): string =>
+  capabilitiesOf(topology).hasVirtualTime ? `virtual time, seed ${topology.seed}` : 'one process'
 
 export const finding = (text: string, isProblem = false): FindingEntry[] => [
   { type: 'finding', us: hostNowUs(), text, isProblem },

@@ -5,6 +5,7 @@ import { InprocLab } from '../../lab/inproc/inproc-lab.ts'
 import { REPORT_MS } from '../../lab/inproc/lab-port.ts'
 import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
+import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
@@ -22,7 +23,7 @@ export function inprocFeed(
   state: string | null,
   say: (text: string) => void,
 ): Feed {
-  const controls = new OwnControls(features, 'inproc', null)
+  const controls = new OwnControls(features, capabilitiesOf({ mode: 'inproc' }), null)
   let lastRead = CLEAN_VERDICT
   return {
     outline: outlineOf(topology),

@@ -1,5 +1,6 @@
 /** The controls of a lab in namespaces, on one machine or on several. They use commands and control ports. */
 
+import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Features } from '../../node/features.ts'
 import { WHOLE_NODE } from '../timeline/answers.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
@@ -26,7 +27,7 @@ export function namespaceControls(
         ? captureNode(lab(), at.node, signal)
         : ofStacks.capture(at, signal),
     abilities: () => ({
-      actions: [...actionsOf(features, 'netns'), 'ping', 'stop-ping'],
+      actions: [...actionsOf(features, capabilitiesOf(lab().topology)), 'ping', 'stop-ping'],
       canPlumb: true,
       pace: null,
     }),
@@ -35,7 +36,7 @@ export function namespaceControls(
         await pings.happen(lab(), what)
         return []
       }
-      checkHappening(features, 'netns', what)
+      checkHappening(features, capabilitiesOf(lab().topology), what)
       return await causeFault(lab(), what)
     },
     setPace: refusePace,

@@ -6,6 +6,7 @@ import type { LabNotice } from '../../lab/inproc/lab-port.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import { readFault } from '../../lab/kinds/read-fault.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
+import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -20,7 +21,7 @@ import { followVerdict } from './verdict-follower.ts'
 const VERDICT_MS = 10_000
 
 export function oneProcessFeed(features: Features, directory: LabDirectory, topology: Topology): Feed {
-  const { mode } = topology
+  const capabilities = capabilitiesOf(topology)
   const client = labClient(directory)
   // A lab that does not answer has ended, and `run` reports that.
   const send = (path: string, value: unknown): void => void client.json('POST', path, value).catch(() => {})
@@ -35,21 +36,22 @@ export function oneProcessFeed(features: Features, directory: LabDirectory, topo
         node => labNodeClient(directory, topology, node),
         node => send('/look', node),
       ),
-      abilities: () => ({ actions: actionsOf(features, mode), canPlumb: true, pace }),
+      abilities: () => ({ actions: actionsOf(features, capabilities), canPlumb: true, pace }),
       async happen(what) {
-        checkHappening(features, mode, what)
+        checkHappening(features, capabilities, what)
         const { event, words } = readFault(features, what, topology)
         return faultWarnings(topology, event, (await askLab(directory, words)).state)
       },
-      setPace: given => (mode === 'sim' ? send('/pace', given) : refusePace()),
+      setPace: given => (capabilities.hasVirtualTime ? send('/pace', given) : refusePace()),
     },
     async run(sink, signal) {
       const method = this.hasPackets === false ? 'POST' : 'GET'
       const ended = new AbortController()
       const health = healthOf(directory, topology.nodes)
       // A simulation reports its deviations by itself, in virtual time, and has no programs.
-      const followed =
-        mode === 'sim' ? [] : [followVerdict(source, sink, ended.signal), health.run(sink, ended.signal)]
+      const followed = capabilities.hasVirtualTime
+        ? []
+        : [followVerdict(source, sink, ended.signal), health.run(sink, ended.signal)]
       try {
         signal.throwIfAborted()
         const watcher = labClient(directory).interruptedBy(signal)

@@ -1,7 +1,7 @@
 /** Opens or starts the feed of a lab of any kind. Each kind loads only its own code. */
 
 import type { LabHandle } from '../../lab/kinds/lab-handle.ts'
-import { type LabKind, labKind } from '../../lab/state/lab-kind.ts'
+import { capabilitiesOf, type LabKind, labKind } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import type { Feed } from './feed.ts'
@@ -34,7 +34,7 @@ export async function startFeed(
   options: StartFeedOptions = {},
 ): Promise<Feed> {
   const { state = null, say = () => {}, simulate } = options
-  if (topology.mode !== 'sim')
+  if (!capabilitiesOf(topology).hasVirtualTime)
     return (await import('./inproc-feed.ts')).inprocFeed(features, topology, state, say)
   return simulate?.(topology) ?? (await import('./sim-feed.ts')).simFeed(features, topology, options)
 }

@@ -4,7 +4,7 @@ import { faultWarnings } from '../../lab/file/events/fault-warnings.ts'
 import type { InprocLab } from '../../lab/inproc/inproc-lab.ts'
 import type { LiveLab } from '../../lab/inproc/lab-port.ts'
 import { readFault } from '../../lab/kinds/read-fault.ts'
-import type { LabMode } from '../../lab/topology/topology.ts'
+import type { LabCapabilities } from '../../lab/state/lab-kind.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
@@ -13,7 +13,7 @@ import type { LabControls, PageJoint, PlumbingChange } from './service/shown.ts'
 
 export class OwnControls implements LabControls {
   private readonly features: Features
-  private readonly mode: LabMode
+  private readonly capabilities: LabCapabilities
   private firstPace: number | null
   private running: { readonly live: LiveLab; readonly nodes: InprocLab } | null = null
   private readonly attachment = Promise.withResolvers<void>()
@@ -21,9 +21,9 @@ export class OwnControls implements LabControls {
   readonly attached: Promise<void> = this.attachment.promise
 
   /** @param pace - null for a lab in real time */
-  constructor(features: Features, mode: LabMode, pace: number | null) {
+  constructor(features: Features, capabilities: LabCapabilities, pace: number | null) {
     this.features = features
-    this.mode = mode
+    this.capabilities = capabilities
     this.firstPace = pace
   }
 
@@ -43,11 +43,11 @@ export class OwnControls implements LabControls {
   }
 
   abilities(): ReturnType<LabControls['abilities']> {
-    return { actions: actionsOf(this.features, this.mode), canPlumb: true, pace: this.pace }
+    return { actions: actionsOf(this.features, this.capabilities), canPlumb: true, pace: this.pace }
   }
 
   async happen(what: string): Promise<string[]> {
-    checkHappening(this.features, this.mode, what)
+    checkHappening(this.features, this.capabilities, what)
     const { live } = this.lab
     const { event, words } = readFault(this.features, what, live.topology)
     await live.happen(words)

@@ -1,9 +1,11 @@
 /** Runs a lab in virtual time: at a pace that the page sets, or as fast as possible. */
+
 import { setImmediate } from 'node:timers/promises'
 import { type LabSite, withSite } from '../../lab/inproc/inproc-foreground.ts'
 import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import { Simulation, type SimulationReport } from '../../lab/sim/lab.ts'
+import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
@@ -54,7 +56,7 @@ function start(
 /** The lab runs until the signal aborts. Its results are summed up when `lab up` would end it. */
 export function simFeed(features: Features, topology: Topology, options: SimFeedOptions = {}): Feed {
   const { pace = 1, state, say = () => {} } = options
-  const controls = new OwnControls(features, 'sim', pace)
+  const controls = new OwnControls(features, capabilitiesOf({ mode: 'sim' }), pace)
   const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
     const rules: VerdictRules = { measures: 'nothing', expect: topology.expect }
     const simulation = await start(features, topology, sink, say, { site, rules })
