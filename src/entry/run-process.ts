@@ -12,6 +12,7 @@ import type { CommandHost, MessageLog } from '../tools/cli/command-host.ts'
 import { EXIT_DONE } from '../tools/cli/exit-codes.ts'
 import { runCli } from '../tools/cli/program.ts'
 import { programFor } from '../tools/cli/program-for.ts'
+import type { FEATURES } from './features.ts'
 
 /** Longest time for which a daemon or an interrupted command waits for the reader of its output, in ms. */
 const FLUSH_MS = 5_000
@@ -115,6 +116,10 @@ async function flush(stream: NodeJS.WriteStream): Promise<void> {
   await nextTurn()
 }
 
+/**
+ * {@link programFor} finds the command in a table: one of the core, or the `commands` of one of the {@link FEATURES}.
+ * {@link runCli} then calls the `load` of its entry, which leads to the command's code.
+ */
 async function runCommand(argv: readonly string[]): Promise<number> {
   const { signal } = controller
   const onHost = process.env['PUTNEXT_OWN_RUN'] ? await import('../tools/cli/from-kernel-host.ts') : null

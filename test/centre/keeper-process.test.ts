@@ -10,7 +10,7 @@ import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.t
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { DiskImages } from '../../src/features/centre/managed/disk-images.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { HostDisk } from '../../src/stack/machine/host-disk.ts'
+import { HostDisk } from '../../src/stack/machine/disk.ts'
 import { answerAt, ask, isRunning, KeptProcess, MAIN, webPackage } from '../support/kept-process.ts'
 import { until } from '../support/until.ts'
 

@@ -46,7 +46,7 @@ const EXEMPT = [
   /^src\/stack\/host\//,
   // It tunes the garbage collector, which no simulated program sees.
   /^src\/stack\/memory\//,
-  /^src\/stack\/machine\/host(-disk)?\.ts$/,
+  /^src\/stack\/machine\/(host|disk)\.ts$/,
 ]
 
 /**

@@ -2,7 +2,7 @@
 
 import { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
 import type { GatedNode, SignedFiles, SigningConfig } from '../../node/base/code-source.ts'
-import { HostDisk } from '../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../stack/machine/disk.ts'
 
 export function openGate(config: SigningConfig, directory: string, node: GatedNode | null): SignedCode {
   if (node === null) return new SignedCode(config, directory, new HostDisk(null), null)

@@ -1,4 +1,6 @@
 /**
+ * The interface of a disk, and the disk of this host. A simulated machine has a virtual one.
+ *
  * The guarantees of a disk, no stronger than real ones give:
  *
  * - Any part of unsynced data may survive a power failure, in any order; a written range may survive in parts.
@@ -10,13 +12,21 @@
  * Errors are `StackError`s: `ERR_NOT_FOUND`, `ERR_ALREADY`, `ERR_ACCESS`, `ERR_DISK_FULL`, `ERR_BUSY` (locked),
  * `ERR_HOST` for a refusal by the device.
  */
+import * as fs from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { StackError } from '../base/errors.ts'
+import { lockFile } from '../host/file/lock.ts'
+import { type Advice, hostError } from '../host/host-error.ts'
+import { onProcessExit } from '../host/process/exit-hook.ts'
+import { type Shim, tryShim } from '../host/shim.ts'
 
 export interface DiskFile {
   /** @returns bytes read, fewer than asked for only at the end of the file */
   read(into: Uint8Array, position: number): Promise<number>
   /** Writes all of `data`, which must not change until this settles. After an error, any part may have been written. */
   write(data: Uint8Array, position: number): Promise<void>
-  // The host's files are the `HostFile` of ./host-disk.ts.
+  /** The host's implementation is {@link HostFile.writeDurably}. */
   /** Like {@link write}, but the range is durable when this resolves. Cheapest if the file does not have to grow. */
   writeDurably(data: Uint8Array, position: number): Promise<void>
   size(): Promise<number>
@@ -63,4 +73,230 @@ export interface Disk {
   freeBytes?(folder: string): number
   /** Lets the process end although the pending requests may never return. @internal */
   giveUp?(): void
+}
+
+const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
+const FLAGS: Readonly<Record<OpenMode, number>> = {
+  read: O_RDONLY,
+  write: O_RDWR,
+  make: O_RDWR | O_CREAT | O_EXCL,
+}
+/** Only the owner reads what a node stores. */
+const FILE_MODE = 0o600
+const FOLDER_MODE = 0o700
+/**
+ * Synced writes run synchronously while they take less than this many ms, saving a thread pool call (about 50 us).
+ * Slower ones use the pool, so that they do not block the event loop.
+ */
+const SPOT_MS_MAX = 0.4
+
+/** Only Linux opens a file anew through one of its descriptors. */
+const CAN_REOPEN = process.platform === 'linux' && fs.existsSync('/proc/self/fd')
+
+const read = promisify(fs.read)
+const write = promisify(fs.write)
+const fdatasync = promisify(fs.fdatasync)
+const close = promisify(fs.close)
+const ftruncate = promisify(fs.ftruncate)
+const fstat = promisify(fs.fstat)
+
+const ADVICE: Advice = {
+  ENOSPC: { meaning: 'the disk is full', hint: 'make room there, or name a folder on another disk' },
+  ENOTDIR: {
+    meaning: 'part of the path is a file, not a folder',
+    hint: 'move it away, or name another folder',
+  },
+  EROFS: { meaning: 'the file system is read-only', hint: 'mount it for writing, or name another folder' },
+  EACCES: {
+    meaning: 'the user of this process lacks permission',
+    hint: 'give that user the folder, or name another one',
+  },
+}
+
+/** Requests of all disks that have not returned. */
+let pending = 0
+let hasGivenUp = false
+
+export class HostDisk implements Disk {
+  private readonly shim: Shim | null
+
+  /** @param shim - null for a machine without devices; a lock then uses this host's shim, if it has one */
+  constructor(shim: Shim | null) {
+    this.shim = shim
+  }
+
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    return asked(`open ${path}`, async () => {
+      const fd = await promisify(fs.open)(path, FLAGS[mode], FILE_MODE)
+      return new HostFile(path, fd, mode !== 'read')
+    })
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return asked(`rename ${from} to ${to}`, () => fs.promises.rename(from, to))
+  }
+
+  link(from: string, to: string): Promise<void> {
+    return asked(`link ${from} to ${to}`, () => fs.promises.link(from, to))
+  }
+
+  remove(path: string): Promise<void> {
+    return asked(`remove ${path}`, () => fs.promises.unlink(path))
+  }
+
+  makeFolder(path: string): Promise<void> {
+    return asked(`make the folder ${path}`, async () => {
+      const whole = resolve(path)
+      const first = await fs.promises.mkdir(whole, { recursive: true, mode: FOLDER_MODE })
+      if (first === undefined) return
+      const top = dirname(first)
+      for (let folder = dirname(whole); folder.length >= top.length; folder = dirname(folder)) {
+        await this.syncFolder(folder)
+        if (folder === top) break
+      }
+    })
+  }
+
+  list(folder: string): Promise<string[]> {
+    return asked(`list ${folder}`, async () => (await fs.promises.readdir(folder)).sort())
+  }
+
+  syncFolder(path: string): Promise<void> {
+    return asked(`sync the folder ${path}`, async () => {
+      const folder = await fs.promises.open(path, O_RDONLY)
+      try {
+        await folder.sync()
+      } finally {
+        await folder.close()
+      }
+    })
+  }
+
+  freeBytes(folder: string): number {
+    try {
+      const { bavail, bsize } = fs.statfsSync(folder)
+      return bavail * bsize
+    } catch {
+      return 0
+    }
+  }
+
+  /** Node joins its thread pool at exit, and so would wait for a request that hangs. Only a signal ends it then. */
+  giveUp(): void {
+    if (!hasGivenUp) onProcessExit(() => pending > 0 && process.kill(process.pid, 'SIGKILL'))
+    hasGivenUp = true
+  }
+
+  lock(path: string): Promise<DiskLock> {
+    return asked(`lock ${path}`, async () => {
+      const file = await lockFile(path, FILE_MODE, this.shim ?? tryShim())
+      return { release: () => file.close() }
+    })
+  }
+}
+
+class HostFile implements DiskFile {
+  private readonly path: string
+  private readonly fd: number
+  /** A second descriptor of the file with O_DSYNC, opened on the first durable write. */
+  private syncedFd = -1
+  /** Durations of the last two synced writes. One slow write alone does not predict the next. */
+  private lastMs = 0
+  private beforeMs = 0
+  private readonly isWritable: boolean
+  /**
+   * Number of operations in progress. `close` waits for them, since the descriptor's number could be reused for another
+   * file.
+   */
+  private uses = 0
+  private isClosed = false
+  private unused: (() => void) | null = null
+
+  constructor(path: string, fd: number, isWritable: boolean) {
+    this.path = path
+    this.fd = fd
+    this.isWritable = isWritable
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return this.use(`read ${this.path}`, async () => {
+      for (let done = 0; ;) {
+        const { bytesRead } = await read(this.fd, into, done, into.length - done, position + done)
+        done += bytesRead
+        if (bytesRead === 0 || done === into.length) return done
+      }
+    })
+  }
+
+  write(data: Uint8Array, position: number): Promise<void> {
+    return this.use(`write ${this.path}`, () => writeAll(this.fd, data, position))
+  }
+
+  writeDurably(data: Uint8Array, position: number): Promise<void> {
+    return this.use(`write ${this.path}`, async () => {
+      if (!CAN_REOPEN) return writeAll(this.fd, data, position).then(() => fdatasync(this.fd))
+      // Reopen through the descriptor, because the path may now name another file.
+      if (this.syncedFd === -1 && this.isWritable)
+        this.syncedFd = fs.openSync(`/proc/self/fd/${this.fd}`, O_RDWR | O_DSYNC)
+      const start = performance.now()
+      if (Math.min(this.lastMs, this.beforeMs) < SPOT_MS_MAX) {
+        for (let done = 0; done < data.length;)
+          done += fs.writeSync(this.syncedFd, data, done, data.length - done, position + done)
+      } else await writeAll(this.syncedFd, data, position)
+      this.beforeMs = this.lastMs
+      this.lastMs = performance.now() - start
+    })
+  }
+
+  size(): Promise<number> {
+    return this.use(`look at ${this.path}`, async () => (await fstat(this.fd)).size)
+  }
+
+  resize(bytes: number): Promise<void> {
+    return this.use(`resize ${this.path}`, () => ftruncate(this.fd, bytes))
+  }
+
+  sync(): Promise<void> {
+    return this.use(`sync ${this.path}`, () => fdatasync(this.fd))
+  }
+
+  private async use<T>(action: string, act: () => Promise<T>): Promise<T> {
+    if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `cannot ${action}: it is closed`)
+    this.uses++
+    try {
+      return await asked(action, act)
+    } finally {
+      if (--this.uses === 0) this.unused?.()
+    }
+  }
+
+  /** Waits for pending operations, then closes the file. */
+  async close(): Promise<void> {
+    if (this.isClosed) return
+    this.isClosed = true
+    if (this.uses > 0)
+      await new Promise<void>(resolve => {
+        this.unused = resolve
+      })
+    if (this.syncedFd !== -1) await close(this.syncedFd)
+    await close(this.fd)
+  }
+}
+
+async function writeAll(fd: number, data: Uint8Array, position: number): Promise<void> {
+  for (let done = 0; done < data.length;)
+    done += (await write(fd, data, done, data.length - done, position + done)).bytesWritten
+}
+
+/** Runs `act`, and adds the description `action` to any error. */
+async function asked<T>(action: string, act: () => Promise<T>): Promise<T> {
+  pending++
+  try {
+    return await act()
+  } catch (cause) {
+    const { errno } = cause as NodeJS.ErrnoException
+    throw errno === undefined ? cause : hostError(action, -errno, ADVICE)
+  } finally {
+    pending--
+  }
 }

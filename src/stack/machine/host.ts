@@ -6,7 +6,7 @@ import { type Clock, type Instant, instant } from '../base/time.ts'
 import { type Shim, tryShim } from '../host/shim.ts'
 import { UptimeClock } from '../host/uptime-clock.ts'
 import type { ProcessorUsage } from '../streams/runtime.ts'
-import { HostDisk } from './host-disk.ts'
+import { HostDisk } from './disk.ts'
 import type { Alarm, Incarnation, Machine } from './machine.ts'
 import { PreciseAlarm } from './precise-alarm.ts'
 

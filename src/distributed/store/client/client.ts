@@ -1,4 +1,5 @@
 /** A store as programs see it, whether it is in this process or behind RPC. */
+
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { type Bytes, keyOf, storedValue } from '../protocol/bytes.ts'
 import { keyAsText } from '../protocol/key-text.ts'
@@ -33,6 +34,8 @@ import {
   type TxnReply,
   type UndoCounts,
 } from '../protocol/store-types.ts'
+import type { guarded } from '../server/guarded.ts'
+import type { ServedStore } from '../server/served.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { doneIn } from '../state/replies.ts'
 import { abortable, refuseIfAborted, type StoreCallOptions, type WithSignal } from './abortable.ts'
@@ -61,7 +64,7 @@ import { sendFenced, type WriteFence } from './write-fence.ts'
  * character for each byte, as on the wire.
  */
 export interface StoreApi {
-  // A remote call arrives at the method of the same name in ../server/served.ts, after ../server/guarded.ts.
+  /** A remote call crosses the network, passes {@link guarded}, and arrives at {@link ServedStore.txn}. */
   txn(argument: Change): Awaitable<TxnReply>
   grant(argument: GrantRequest): Awaitable<GrantReply>
   renew(argument: Holder): Awaitable<number>

@@ -17,8 +17,7 @@ import { Effects } from './effects.ts'
 import { chooseMember, hasJoined, type MemberName, nameText, notJoinedReason } from './group-state.ts'
 import { GroupWait, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
-import { isTemporary } from './sent-changes.ts'
-import { inStoreWording, maybeDone, withCause } from './unanswered.ts'
+import { inStoreWording, isTemporary, maybeDone, withCause } from './unanswered.ts'
 import { NOT_LEADER } from './unavailable.ts'
 
 export interface GroupOptions {

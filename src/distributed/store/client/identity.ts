@@ -4,10 +4,12 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { ServerCheck } from '../../rpc/client/checked-client.ts'
 import { refuseIfOld } from '../../rpc/unknown-procedure.ts'
 import { LOADING_KEY } from '../people/centre-keys.ts'
+import { keyOf } from '../protocol/bytes.ts'
 import { STORE_GROUP } from '../protocol/group-wording.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
-import { StoreClient } from './client.ts'
+import { MemberStage, type MembersTold, StoreV1Client, type Txn } from '../protocol/store-types.ts'
+import { doneIn } from '../state/replies.ts'
+import { readRange } from './pages.ts'
 
 export interface MemberAddress {
   readonly address: string
@@ -49,8 +51,13 @@ export async function kindOf(api: StoreV1Client, used: readonly bigint[]): Promi
   ])
   if (predecessors.some(id => used.includes(id))) return 'successor'
   const hasJumped = compacted >= LOADED_REVISION
-  if (hasJumped && (await new StoreClient(api).get(LOADING_KEY).catch(() => null)) !== null) return 'loading'
+  if (hasJumped && (await isLoading(api).catch(() => false))) return 'loading'
   return predecessors.length === 0 && (keys === 0n || hasJumped) ? 'unloaded' : 'unrelated'
+}
+
+async function isLoading(api: StoreV1Client): Promise<boolean> {
+  const read = async (txn: Txn) => doneIn(await api.txn({ txn, holder: null, request: null }))
+  return (await readRange(read, { key: keyOf(LOADING_KEY) })).range.values.length > 0
 }
 
 /** The store that a connection leads to, in a form that JSON can carry. */

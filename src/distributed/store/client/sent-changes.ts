@@ -2,9 +2,10 @@
  * Sends a client's changes to a remote store. An unanswered change is sent again but takes effect only once, even
  * across restarts: the store remembers its answers as long as the client's session lasts.
  */
-import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+
+import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import { RpcError, type SocketHost } from '../../rpc/index.ts'
+import type { SocketHost } from '../../rpc/index.ts'
 import { RenewedLease } from '../lease/lease.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { writeSeveral } from '../protocol/several.ts'
@@ -14,28 +15,18 @@ import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
 import { batchingWith, hitLocks, type Replies } from './change-batcher.ts'
 import type { StoreClient } from './client.ts'
 import type { LeaderLink } from './leader-link.ts'
-import { type AskedFor, inStoreWording, notDone, withCause } from './unanswered.ts'
+import { type AskedFor, inStoreWording, isTemporary, notDone, withCause } from './unanswered.ts'
 import {
   answered,
   isNotLeading,
   isOverLimit,
   isPermanent,
-  isUnavailable,
   isUnavailableReply,
   NOT_LEADER,
 } from './unavailable.ts'
 
 /** How long the store keeps the answers for an idle client. */
 const SESSION_MS = 60_000
-
-/** Errors for which a retry is pointless. */
-const FINAL: readonly string[] = ['ERR_BAD_ARGUMENT'] satisfies ErrorCode[]
-
-/** Whether the error means that no reply arrived, so that a retry may succeed. */
-const isUnanswered = (error: unknown): boolean =>
-  error instanceof RpcError && error.outcome !== 'answered' && !FINAL.includes(error.code)
-
-export const isTemporary = (error: unknown): boolean => isUnavailable(error) || isUnanswered(error)
 
 /** A limit is thrown only for a repeated change, whose outcome a later attempt can still learn. */
 const mayRepeatChange = (error: unknown): boolean => isTemporary(error) || isOverLimit(error)

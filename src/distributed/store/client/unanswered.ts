@@ -1,9 +1,11 @@
 /** The errors of failed remote calls, in terms of keys and leases rather than RPC procedures. */
+
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { type GroupWording, STORE_GROUP } from '../protocol/group-wording.ts'
 import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { type LeaderlessReason, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
+import { isUnavailable } from './unavailable.ts'
 
 const hintsFor = (wording: GroupWording) => ({
   refused: `nothing was done: look at address and port, and whether the node there runs and has a ${wording.noun}`,
@@ -70,6 +72,12 @@ export function withCause(error: unknown, reason: LeaderlessReason | null, wordi
   const cause = new StackError('ERR_BUSY', explanation, { cause: error, hint: `nothing was done: ${todo}` })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, explanation, { cause })
 }
+
+/** Whether no reply arrived, so that a retry may succeed. With a bad argument, it cannot. */
+const isUnanswered = (error: unknown): boolean =>
+  error instanceof RpcError && error.outcome !== 'answered' && error.code !== 'ERR_BAD_ARGUMENT'
+
+export const isTemporary = (error: unknown): boolean => isUnavailable(error) || isUnanswered(error)
 
 /** The same error for a call that certainly changed nothing: a read, or a step before a change is sent. */
 export const notDone = (error: unknown): unknown => withOutcome(error, false)

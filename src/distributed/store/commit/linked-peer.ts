@@ -5,7 +5,7 @@ import type { TimeSource } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { TooOld } from '../../../stack/base/too-old.ts'
 import type { LeaderLink, MemberAddress } from '../client/leader-link.ts'
-import { isTemporary } from '../client/sent-changes.ts'
+import { isTemporary } from '../client/unanswered.ts'
 import { answered } from '../client/unavailable.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import type {

@@ -2,12 +2,14 @@
  * Checks what a program passes to the Raft core. Most of these mistakes would otherwise lose commands, or keep a group
  * from electing a leader, without any message.
  */
+
 import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
-import type { MembersAt, MembersChange, RaftLog, RaftOptions, RaftSettings } from './core-types.ts'
+import type { MembersAt, MembersChange, RaftOptions, RaftSettings } from './core-types.ts'
 import { MEMBERS_MARK } from './members.ts'
 import { FORGOTTEN } from './raft-state.ts'
 import { type Entry, RaftKind, type RaftMessage } from './raft-types.ts'
+import type { RaftLog } from './recent-log.ts'
 
 const LOG_NUMBERS = ['lastIndex', 'baseIndex', 'durableIndex', 'durableTerm'] as const
 const LOG_METHODS = ['termAt', 'append', 'truncate', 'keepVote', 'entries'] as const

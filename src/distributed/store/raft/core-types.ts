@@ -2,49 +2,8 @@
 import type { Random } from '../../../stack/base/prng.ts'
 import type { Duration, Instant } from '../../../stack/base/time.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
-import type { Vote } from '../journal/header.ts'
-import type { LogEnd } from '../journal/log-index.ts'
-import type { Entry, Member, Members, RaftMessage } from './raft-types.ts'
-
-/**
- * One member's log, with its latest entries in memory. Changes are visible immediately, and durable later. No method
- * returns a promise.
- */
-export interface RaftLog {
-  /** Index of the last entry; 0 if there is none yet. */
-  readonly lastIndex: number
-  /** Entries up to this one are in a snapshot only. */
-  readonly baseIndex: number
-  /** Entries up to this one survive any crash. */
-  readonly durableIndex: number
-  readonly vote: Vote
-  /**
-   * The last entry that the log had before its disk lost entries; set as long as some are still missing. Omitted by
-   * logs that cannot detect a loss.
-   */
-  readonly lost?: LogEnd | null
-  /**
-   * Whether the log's tail may be missing, because a crash or the disk broke the last write. Set until {@link healed}.
-   */
-  readonly isCut?: boolean
-  /** Called when the log again has all entries that others may rely on. */
-  healed?(): void
-  /** The term of the last vote that survives any crash. */
-  readonly durableTerm: number
-  /** @returns null for an entry that the log does not have; the term of `baseIndex` is known */
-  termAt(index: number): number | null
-  // A member's log is the `RecentLog` of ./recent-log.ts.
-  /** @returns the index of the new entry */
-  append(term: number, data: Uint8Array): number
-  /** Discards all entries from `index` on, and lowers `durableIndex` to the entries that are left. */
-  truncate(index: number): void
-  keepVote(vote: Vote): void
-  /**
-   * Returns entries from `first` on, up to `bytes` in total but at least one.
-   * @returns null if they are not in memory
-   */
-  entries(first: number, bytes: number): readonly Entry[] | null
-}
+import type { Member, Members, RaftMessage } from './raft-types.ts'
+import type { RaftLog } from './recent-log.ts'
 
 /** The timeouts and limits of a Raft member. */
 export interface RaftSettings {

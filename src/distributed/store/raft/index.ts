@@ -10,7 +10,6 @@ export { Raft } from './core.ts'
 export type {
   MembersAt,
   MembersChange,
-  RaftLog,
   RaftOptions,
   RaftOutput,
   RaftProposal,
@@ -20,3 +19,4 @@ export type {
 } from './core-types.ts'
 export { isCommand, readMembers, writeMembers } from './members.ts'
 export type { Entry, Member, Members, RaftMessage } from './raft-types.ts'
+export type { RaftLog } from './recent-log.ts'

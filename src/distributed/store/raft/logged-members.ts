@@ -1,9 +1,11 @@
 /** Finds the changes of members in a log at the start. A member that missed one could become a second leader. */
+
 import { StackError } from '../../../stack/base/errors.ts'
 import { checkEntries, misuse } from './checks.ts'
-import type { MembersAt, RaftLog } from './core-types.ts'
+import type { MembersAt } from './core-types.ts'
 import { readMembers } from './members.ts'
 import type { Members } from './raft-types.ts'
+import type { RaftLog } from './recent-log.ts'
 
 /** Most bytes of entries that are requested at once. */
 const READ_BYTES = 16 * 1024 * 1024

@@ -46,13 +46,13 @@ import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import { markConstant } from '../../rpc/xdr/constant.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
-import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { Raft } from './core.ts'
 import type { MembersAt, MembersChange, RaftSettings, ReadPoint } from './core-types.ts'
 import { ElectionMarks } from './election-marks.ts'
 import { EntryMarks, type EntryMarksOptions } from './entry-marks.ts'
+import { LeaderLost } from './leader-lost.ts'
 import { isCommand, writeMembers } from './members.ts'
 import { PersistentFault } from './persistent-fault.ts'
 import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-types.ts'
@@ -157,7 +157,8 @@ function waiterFor<T>(what: T): Waiter<T> {
   return { for: what, done, resolve, reject }
 }
 
-export class MemberLog implements CommandLog {
+export class MemberLog {
+  /** The journal that stores the entries and the snapshots. */
   readonly journal: Journal
   readonly core: Raft
   /** True while this member takes no part, because its disk hangs. */
@@ -220,16 +221,19 @@ export class MemberLog implements CommandLog {
     this.soon()
   }
 
+  /** Entries up to this index are committed, and may be applied. */
   get committedIndex(): number {
     return this.core.commitIndex
   }
 
+  /** This member's position among the members, from 0 to below 1. */
   get position(): number {
     const { all } = this.core.members
     for (let i = 0; i < all.length; i++) if (all[i]!.id === this.options.id) return i / all.length
     return 0
   }
 
+  /** The command level that all members of the log support. */
   get level(): number {
     return this.core.members.level
   }
@@ -238,10 +242,20 @@ export class MemberLog implements CommandLog {
     return this.core.isSilent(member, this.now)
   }
 
+  /**
+   * Whether it is certain that no other member leads now, assuming at most 1 % drift between clocks. Check it after the
+   * operation that depends on it, not before.
+   */
   get isCertain(): boolean {
     return this.leads && this.options.clock.now() < this.core.mayServeUntil
   }
 
+  /**
+   * Appends a command. Until it is committed, another leader may replace it. {@link decide} has it written.
+   * @param command - bytes that never change, or a view that is borrowed for this call
+   * @returns its index
+   * @throws LeaderLost
+   */
   append(command: OpaqueSource): number {
     const data = markConstant(command instanceof Uint8Array ? command : command.toBytes())
     const index = this.leads ? this.core.appendOwned(data) : null
@@ -249,10 +263,15 @@ export class MemberLog implements CommandLog {
     return index
   }
 
+  /** Asks for the appended commands to be committed soon. `onCommitted` is called when {@link committedIndex} has grown. */
   decide(): void {
     this.soon()
   }
 
+  /**
+   * Sends the commit index to the followers now, instead of waiting a few milliseconds to piggyback it.
+   * @param caller - an address; nothing is sent unless it belongs to a member
+   */
   announceCommit(caller?: string): void {
     if (caller !== undefined && !this.core.members.all.some(({ address }) => address === caller)) return
     this.core.announceCommit()
@@ -275,11 +294,17 @@ export class MemberLog implements CommandLog {
     return this.nextCommit.done
   }
 
+  /** Returns a committed command that came from another member; null if the entry is not a command. */
   commandAt(index: number): Uint8Array | null {
     const data = this.log.dataAt(index)
     return isCommand(data) ? data : null
   }
 
+  /**
+   * Confirms that no client has seen newer state than this member has.
+   * @returns null if that is already certain
+   * @throws LeaderLost
+   */
   confirm(): Promise<void> | null {
     const read = this.leads ? this.core.confirm(this.now) : null
     if (read === null) return Promise.reject(new LeaderLost())
@@ -292,10 +317,12 @@ export class MemberLog implements CommandLog {
     return waiter.done
   }
 
+  /** The log's members as of an entry, for a snapshot. */
   membersAt(index: number): Uint8Array {
     return writeMembers(this.core.membersAsOf(index))
   }
 
+  /** Discards entries covered by a snapshot, except those that lagging members may need. */
   compact(): Promise<void> {
     return this.journal.compact(Math.min(this.journal.snapshot?.index ?? 0, this.log.firstIndex - 1))
   }
@@ -608,6 +635,7 @@ export class MemberLog implements CommandLog {
     await this.journal.close()
   }
 
+  /** Stops as if the process had died. */
   async abandon(): Promise<void> {
     this.pause()
     await this.journal.abandon()

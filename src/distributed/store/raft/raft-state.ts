@@ -1,9 +1,11 @@
 /** The state of a member that is independent of its role. */
+
 import { assert } from '../../../stack/base/assert.ts'
-import type { ElectionObserver, RaftLog, RaftSettings } from './core-types.ts'
+import type { ElectionObserver, RaftSettings } from './core-types.ts'
 import type { MemberHistory } from './members.ts'
 import { RaftOutbox } from './outbox.ts'
 import type { AskVote, RaftBody } from './raft-types.ts'
+import type { RaftLog } from './recent-log.ts'
 
 /** Placeholder candidate for a member that may have forgotten how it voted. No member has this id. */
 export const FORGOTTEN = 0x7fffffffffffffffn

@@ -2,8 +2,9 @@
 import { assert } from '../../../stack/base/assert.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
-import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
+import type { CommandLog } from '../journal/command-log.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
+import { LeaderLost } from '../raft/leader-lost.ts'
 
 /** Maximum command size. Messages between members are limited to 4 MiB, and must fit at least one command. */
 export const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024

@@ -1,4 +1,5 @@
 /** Applies the permissions of users to the store's RPC interface. */
+
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import { Permit, type StoreCaller } from '../people/permit.ts'
 import { ROOT } from '../people/records.ts'
@@ -12,6 +13,7 @@ import {
   TXN_ID_BYTES,
   type TxnReply,
 } from '../protocol/store-types.ts'
+import type { ServedStore } from './served.ts'
 import type { Store } from './store.ts'
 
 const DENIED = 'denied' satisfies RefusalReason
@@ -37,7 +39,7 @@ const notGranted = (refusal: string) => ({ isGranted: false, refusal }) as const
 
 // biome-ignore lint/complexity/noExcessiveLinesPerFunction: a table of calls and their rights
 export function guarded(
-  service: StoreV1Service,
+  service: ServedStore,
   { current, hasTrust, callerOf, isBarred }: StoreGuard,
 ): StoreV1Service {
   /** @returns a refusal if this member cannot decide */
@@ -155,9 +157,9 @@ export function guarded(
       refusal => ({ refusal, ttlMs: 0, leftMs: 0, revision: 0n }),
     ),
     leases: async context => {
-      if (isUnlimited(context)) return service.leases(context)
+      if (isUnlimited(context)) return service.leases()
       const permit = permitOf(context)
-      const all = await service.leases(context)
+      const all = await service.leases()
       const leases = all.leases.filter(
         ({ lease }) => typeof permit !== 'string' && permit.mayListLease(lease),
       )
@@ -174,9 +176,7 @@ export function guarded(
     changeMembers: maintenance(method('changeMembers'), permit => !permit.isBarred),
     // A member that waits has no users, so the certificate decides. Its founder could make the first administrator.
     found: context =>
-      isNode(context) || callerOf(context)?.groups?.includes(ROOT)
-        ? service.found(context)
-        : NOT_ADMINISTRATOR,
+      isNode(context) || callerOf(context)?.groups?.includes(ROOT) ? service.found() : NOT_ADMINISTRATOR,
     // The other stores see this node as the caller, and cannot apply the user's permissions.
     together: only(
       (permit, { own, parts }) => permit.isAdministrator && sparesCentre(permit, [{ change: own }, ...parts]),
@@ -220,7 +220,7 @@ export function guarded(
       NOT_ADMINISTRATOR,
     ),
     outcome: only(mayCall, method('outcome'), () => Outcome.ELSEWHERE),
-    openTxns: context => (mayAll(context) ? service.openTxns(context) : []),
+    openTxns: context => (mayAll(context) ? service.openTxns() : []),
     people: only(
       isAdministrator,
       method('people'),
@@ -229,9 +229,9 @@ export function guarded(
     ),
     changePeople: only(permit => permit.mayChangeUsers, method('changePeople'), plain, NOT_ADMINISTRATOR),
     // Clients need these to find the leader.
-    status: context => service.status(context),
-    leader: context => service.leader(context),
-    members: context => service.members(context),
-    predecessors: context => service.predecessors(context),
+    status: () => service.status(),
+    leader: () => service.leader(),
+    members: () => service.members(),
+    predecessors: () => service.predecessors(),
   }
 }

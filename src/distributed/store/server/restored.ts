@@ -3,9 +3,9 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import type { StoreClient } from '../client/client.ts'
-import { readRangeAsText } from '../client/pages.ts'
-import { wantedRange } from '../client/read-options.ts'
+import { type Look, readRangeAsText } from '../client/pages.ts'
+import { type StoreReadOptions, wantedRange } from '../client/read-options.ts'
+import type { WithKeyBytes } from '../client/text-keys.ts'
 import type { Journal } from '../journal/journal.ts'
 import { readSurvivingLog } from '../journal/survivor.ts'
 import {
@@ -67,7 +67,7 @@ export async function clusterIn(journal: Journal): Promise<bigint> {
   return 0n
 }
 
-export interface SurvivingStore extends Pick<StoreClient, 'look'> {
+export interface SurvivingStore {
   /** Ids of its store, then of that store's predecessors. */
   readonly stores: readonly bigint[]
   readonly people: PeopleRecords
@@ -76,6 +76,7 @@ export interface SurvivingStore extends Pick<StoreClient, 'look'> {
   readonly index: number
   /** Number of transactions over several stores whose outcome it does not know. */
   readonly inDoubt: number
+  look(range: StoreReadOptions): Promise<WithKeyBytes<Look>>
   savepoints(known: UndoCounts): SavepointsSeen
   /** @returns the TTL of a lease in ms; 0 if there is none */
   ttlOf(lease: bigint): number

@@ -52,6 +52,7 @@ import {
   type TxnReply,
   type UndoCounts,
 } from '../protocol/store-types.ts'
+import type { MemberLog } from '../raft/member-log.ts'
 import { isCommand } from '../raft/members.ts'
 import { refuseToAnswer } from '../replication/proposals.ts'
 import { randomId } from '../replication/random-id.ts'
@@ -240,7 +241,7 @@ export class Store implements ReplicatedState {
     return this.leads
   }
 
-  /** Whether no other member can lead now: see {@link CommandLog.isCertain}. */
+  /** Whether no other member can lead now: see {@link MemberLog.isCertain}. */
   get isCertain(): boolean {
     return this.log.isCertain
   }
@@ -428,7 +429,7 @@ export class Store implements ReplicatedState {
     return confirmed?.catch(refuseToAnswer) ?? null
   }
 
-  /** See {@link CommandLog.announceCommit}. */
+  /** See {@link MemberLog.announceCommit}. */
   announceCommit(caller?: string): void {
     this.log.announceCommit(caller)
   }

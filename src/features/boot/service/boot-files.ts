@@ -3,7 +3,7 @@
 import { ServedDirectory } from '../../../node/services/files/served-directory.ts'
 import type { WebFile } from '../../../node/services/http1/server.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { HostDisk } from '../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../stack/machine/disk.ts'
 
 /** Never throws. @param path - names with slashes between them @returns null if there is no such file */
 export type FileOpener = (path: string) => Promise<WebFile | null>

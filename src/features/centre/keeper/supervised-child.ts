@@ -15,7 +15,7 @@ import {
 import { forwardConnection, listPublished, PUBLISHED_CONNECTIONS_MAX } from '../../../node/process/publish.ts'
 import { resetSocket } from '../../../stack/base/reset-socket.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
-import { HostDisk } from '../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../stack/machine/disk.ts'
 import type { Crash } from '../managed/image.ts'
 import { incarnationOf, openImages, trialOf } from '../managed/keeper.ts'
 import { BEAT_MS, type ChildMessage, hasCaughtUp, type SupervisorMessage } from './supervisor-messages.ts'

@@ -11,7 +11,7 @@ import { replaceWhole } from '../../../distributed/base/whole-file.ts'
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { nullIf } from '../../../stack/host/file/calls.ts'
-import { HostDisk } from '../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../stack/machine/disk.ts'
 import { OwnerMark } from './owner-mark.ts'
 
 const TITLE = 'putnext-change'

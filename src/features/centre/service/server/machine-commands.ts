@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { kernelAddressOf } from '../../../../node/services/options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../../stack/machine/disk.ts'
 import { type ConsoleAddress, consoleOptions, shellAdvice } from '../../../console/service/options.ts'
 import {
   POWER_REQUESTS,

@@ -3,7 +3,7 @@
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import type { RunningService } from '../../../../node/services/declaration.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../../stack/machine/disk.ts'
 import { ALL_HOSTS, type Callers } from '../../../../stack/socket/caller-gate.ts'
 import { member as membership } from '../member/declaration.ts'
 import { ADDRESSES } from './jobs-types.ts'

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { Disk, DiskLock } from '../../../../stack/machine/disk.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../../stack/machine/disk.ts'
 import { makeOwnFolder } from './start.ts'
 
 it('a node removes the folders of dead nodes, and never that of one that is about to lock its own', async () => {

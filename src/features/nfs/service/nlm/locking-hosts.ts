@@ -6,7 +6,7 @@
 import { readFile } from 'node:fs/promises'
 import { replaceWhole } from '../../../../distributed/base/whole-file.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../../stack/machine/disk.ts'
 import { HOSTS, type LockingHost, storedHostsXdr } from './nlm-types.ts'
 
 export class LockingHosts {

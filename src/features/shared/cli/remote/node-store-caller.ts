@@ -150,7 +150,7 @@ export class NodeStoreCaller implements RpcCaller {
     return this.linkWith(this.group.apiOf)
   }
 
-  /** Like {@link way}, with another client of the group's RPC program. */
+  /** Like {@link link}, with another client of the group's RPC program. */
   linkWith<Api>(apiOf: (rpc: RpcCaller) => Api) {
     const api = apiOf({ call: this.once.bind(this) })
     return {

@@ -20,7 +20,7 @@ const ADDRESS_HINT =
   'name a member of the store that this machine has a route to, or a node that runs here. The port is that of services.store (7379), not of etcd; on 127.0.0.1 the store needs kernel: true'
 
 /**
- * Returns a client for the store's raw API. {@link NodeStoreCaller.call} sends each call, and the method of the same
+ * Returns a client for the store's raw API. {@link NodeStoreCaller#call} sends each call, and the method of the same
  * name in {@link ServedStore} answers it.
  * @param signal - aborts calls; defaults to the command's signal
  */

@@ -16,7 +16,7 @@ import {
   OperationKind,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../../stack/machine/disk.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED } from '../../../../tools/cli/exit-codes.ts'
 

@@ -9,7 +9,7 @@ import {
 import { MachineV1Client } from '../../../../distributed/state-machine/machine-types.ts'
 import { survivorRisk } from '../../../../distributed/store/journal/survivor.ts'
 import { giveToSudoUser } from '../../../../stack/host/file/private-file.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { HostDisk } from '../../../../stack/machine/disk.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { type GroupInvocation, onGroup } from '../../../cluster/cli/chosen-group.ts'

@@ -9,7 +9,7 @@ import {
   type StoreConnection,
   type StoreConnectOptions,
 } from '../../../../distributed/store/client/remote.ts'
-import { isTemporary } from '../../../../distributed/store/client/sent-changes.ts'
+import { isTemporary } from '../../../../distributed/store/client/unanswered.ts'
 import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { untilAnswered } from '../../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
