@@ -5,7 +5,7 @@
 
 import { RpcClient, RpcError } from '../../src/distributed/rpc/index.ts'
 import { STORE_PORT, StoreClient, StoreRefusal } from '../../src/distributed/store/index.ts'
-import { MemberStage, MemberWish, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { MemberAction, MemberStage, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import type { InprocLab } from '../../src/entry/lab.ts'
 import { startLab, type World } from '../../src/entry/sim.ts'
 import type { Backup } from '../../src/features/store/backup/backup.ts'
@@ -228,8 +228,8 @@ export class ClientSite {
     this.connections.delete(name)
   }
 
-  private changeMembers(wish: MemberWish, name: string, needsVote = true): Promise<void> {
-    const adds = wish === MemberWish.ADD_MEMBER
+  private changeMembers(wish: MemberAction, name: string, needsVote = true): Promise<void> {
+    const adds = wish === MemberAction.ADD_MEMBER
     const request = adds ? { wish, name: '', ...this.place(name) } : { wish, name, address: '', port: 0 }
     return this.ask(`${name} is not ${adds ? 'added' : 'removed'}`, null, async api => {
       const { stage, members } = await api.members()
@@ -241,19 +241,19 @@ export class ClientSite {
   }
 
   async add(name: string): Promise<void> {
-    await this.changeMembers(MemberWish.ADD_MEMBER, name)
+    await this.changeMembers(MemberAction.ADD_MEMBER, name)
     this.members = [...new Set([...this.members, name])]
   }
 
   /** Adds a node whose disk hangs, so that it cannot catch up, and then kills it. */
   async addDying(name: string): Promise<void> {
     this.world.machine(name).disk.settings.fault = () => ({ kind: 'stall', ms: PATIENCE_MS })
-    await this.changeMembers(MemberWish.ADD_MEMBER, name, false)
+    await this.changeMembers(MemberAction.ADD_MEMBER, name, false)
     await this.kill(name)
   }
 
   async remove(name: string): Promise<void> {
-    await this.changeMembers(MemberWish.REMOVE_MEMBER, name)
+    await this.changeMembers(MemberAction.REMOVE_MEMBER, name)
     this.members = this.members.filter(member => member !== name)
   }
 

@@ -7,8 +7,8 @@ import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { changePeople } from '../../src/distributed/store/client/people.ts'
 import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
 import {
-  MemberWish,
-  PeopleChangeKind,
+  AuthChangeKind,
+  MemberAction,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { enableTrust, type TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
@@ -99,8 +99,8 @@ it('a permission for all keys does not cover those of the centre', async () => {
   const user = { name: 'bob', password: null, roles: ['all'] }
   const permitted = { role: 'all', permission: { key: '\0', end: '\0', reads: true, writes: true } }
   await as('n4', async (_, api) => {
-    await changePeople(api, { kind: PeopleChangeKind.ADD_USER, user })
-    await changePeople(api, { kind: PeopleChangeKind.PERMIT, permitted })
+    await changePeople(api, { kind: AuthChangeKind.ADD_USER, user })
+    await changePeople(api, { kind: AuthChangeKind.PERMIT, permitted })
   })
   await as('person:bob', async (store, api) => {
     await store.put('centre', 'a')
@@ -134,8 +134,8 @@ it('a node has all other keys, but no way to those of the centre', () =>
     const { identity } = world.node('router').runtime
     expect([
       await api.revoke(lease),
-      await api.changePeople(peopleCommand(identity, { kind: PeopleChangeKind.ADD_USER, user })),
-      await api.changeMembers({ wish: MemberWish.LEAD_NEXT, ...site }),
+      await api.changePeople(peopleCommand(identity, { kind: AuthChangeKind.ADD_USER, user })),
+      await api.changeMembers({ wish: MemberAction.TRANSFER_LEADERSHIP, ...site }),
       await api.joint({
         id: new Uint8Array(16),
         commit: { hasCoordinator: true, together: { coordinator: site, own, parts: [] } },

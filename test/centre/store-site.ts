@@ -4,7 +4,7 @@ import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
-import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
+import { MemberAction } from '../../src/distributed/store/protocol/store-types.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { parseLab } from '../../src/entry/lab.ts'
@@ -151,7 +151,7 @@ export class StoreSite {
       ])
     const [first, ...others] = members.map(name => site.placeOf(name))
     await world.until(foundGroup(world.node(DESK), [first!, ...others]))
-    if (options.hasDevice === true) await site.change(MemberWish.SET_WITNESS, 'device')
+    if (options.hasDevice === true) await site.change(MemberAction.SET_WITNESS, 'device')
     return site
   }
 
@@ -160,7 +160,7 @@ export class StoreSite {
   }
 
   /** Changes the members, at whichever of them leads. */
-  async change(wish: MemberWish, name: string): Promise<void> {
+  async change(wish: MemberAction, name: string): Promise<void> {
     const request = { wish, name, ...this.placeOf(name) }
     const ask = (at: string) =>
       askMember(this.world.node(DESK), this.placeOf(at), api => api.changeMembers(request)).catch(String)
@@ -179,7 +179,7 @@ export class StoreSite {
       for (const target of this.members)
         await this.command('config.set', { target, values: [['trust.allow.store', this.admitted]] })
     await this.settleOn('1')
-    await this.change(MemberWish.LEAD_NEXT, leader)
+    await this.change(MemberAction.TRANSFER_LEADERSHIP, leader)
     const { world, writes } = this
     const store = await world.until(connectStore(world.node(DESK), this.placeOf(leader)))
     let isWriting = true

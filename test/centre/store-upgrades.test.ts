@@ -1,7 +1,7 @@
 // @module-tag heavy
 /** Upgrades of the members of the centre's own store, and the health by which they are judged. In virtual time. */
 import { describe, expect, it } from 'vitest'
-import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
+import { MemberAction } from '../../src/distributed/store/protocol/store-types.ts'
 import type { CentreOverview } from '../../src/features/centre/service/protocol/overview.ts'
 import { type Flaw, StoreSite, type StoreSiteOptions } from './store-site.ts'
 
@@ -124,7 +124,7 @@ describe('a good version', () => {
       await site.until(() => site.restarts.length > 0)
       const [first] = site.restarts as [string]
       await site.settleOn('2', [first])
-      await site.change(MemberWish.LEAD_NEXT, first)
+      await site.change(MemberAction.TRANSFER_LEADERSHIP, first)
       const active = site.activeCentre
       await site.happen(`${fault} ${active}`)
       await site.until(() => options.centres.length === 1 || site.activeCentre !== active)
@@ -152,7 +152,7 @@ describe('a good version', () => {
   it('reaches a member that was removed, and is not failed by an election', async () => {
     const site = await StoreSite.open({ members: 4 })
     await site.install('s3')
-    await site.change(MemberWish.REMOVE_MEMBER, 's4')
+    await site.change(MemberAction.REMOVE_MEMBER, 's4')
     await site.upgrade('2', null, { watchMs: 20_000 })
     await site.until(() => site.restarts.length > 0)
     await site.world.run(3_000)

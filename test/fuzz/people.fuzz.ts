@@ -6,9 +6,9 @@ import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
 import { People } from '../../src/distributed/store/people/people.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import {
-  PeopleChangeKind as Kind,
-  type PeopleChange,
-  peopleCommandXdr,
+  type AuthChange,
+  authCommandXdr,
+  AuthChangeKind as Kind,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
 import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
@@ -30,14 +30,14 @@ const records = { isEnforced: true, users: [user], roles: [{ name: 'shop', permi
 const people = new People({ records, revision: 1n, tokenKey: new Uint8Array(32), recent: [] })
 const token = tokenFor(people, user, 0)
 const request = toPem('CERTIFICATE REQUEST', makeRequest(newKey('ed25519'), 'ticket'))
-const CHANGES: readonly PeopleChange[] = [
+const CHANGES: readonly AuthChange[] = [
   { kind: Kind.ADD_USER, user: { ...user, name: 'bob' } },
   { kind: Kind.REVOKE_ROLE, revoked: { user: 'alice', role: 'root' } },
   {
     kind: Kind.PERMIT,
     permitted: { role: 'shop', permission: { key: 'a', end: 'b', reads: true, writes: false } },
   },
-  { kind: Kind.REPLACE_PEOPLE, records },
+  { kind: Kind.REPLACE_RECORDS, records },
 ]
 
 export const targets: readonly FuzzTarget[] = [
@@ -66,12 +66,10 @@ export const targets: readonly FuzzTarget[] = [
   },
   {
     name: 'people-command',
-    seeds: CHANGES.map(change =>
-      Buffer.from(xdr.encode(peopleCommandXdr, peopleCommand(new Prng(1), change))),
-    ),
+    seeds: CHANGES.map(change => Buffer.from(xdr.encode(authCommandXdr, peopleCommand(new Prng(1), change)))),
     run(input) {
       try {
-        const next = people.after(xdr.decode(peopleCommandXdr, input))
+        const next = people.after(xdr.decode(authCommandXdr, input))
         assert(!next.isEnforced || next.hasAdministrator, 'enforced permissions have an administrator')
         return 'accepted'
       } catch (error) {

@@ -12,7 +12,7 @@ import { RpcClient, type RpcTransport } from '../../src/distributed/rpc/index.ts
 import { xdrVoid } from '../../src/distributed/rpc/xdr/codec.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { changePeople } from '../../src/distributed/store/client/people.ts'
-import { PeopleChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { AuthChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { JobsV1Client } from '../../src/features/cluster/service/jobs/jobs-types.ts'

@@ -6,8 +6,8 @@ import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { changePeople, peopleOf } from '../../src/distributed/store/client/people.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import {
-  PeopleChangeKind as Kind,
-  MemberWish,
+  AuthChangeKind as Kind,
+  MemberAction,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { RaftV1Client, ReceiveStatus } from '../../src/distributed/store/raft/raft-types.ts'
@@ -55,7 +55,7 @@ it('another host gets no key, lease, user or change of members, and cannot switc
     api => changePeople(api, { kind: Kind.ENFORCE, isEnforced: false }),
   ]
   for (const call of calls) await expect(from('router', 1, call)).rejects.toMatchObject(REFUSED)
-  const removal = { wish: MemberWish.REMOVE_MEMBER, name: 'n3', address: '', port: 0 }
+  const removal = { wish: MemberAction.REMOVE_MEMBER, name: 'n3', address: '', port: 0 }
   expect(await from('router', 1, api => api.changeMembers(removal))).toBe(REFUSED.reason)
 })
 

@@ -5,11 +5,11 @@ import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
 import { EVERYTHING } from '../../src/distributed/store/protocol/requests.ts'
 import { writeSeveral } from '../../src/distributed/store/protocol/several.ts'
 import {
-  PeopleChangeKind as Kind,
+  type AuthChange,
+  AuthChangeKind as Kind,
   type Operation,
   OperationKind,
   type PasswordHash,
-  type PeopleChange,
   type Request,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
@@ -63,7 +63,7 @@ async function call<T>(
   const client = await world.until(RpcClient.connect(host, STORE))
   return world.until(act(new StoreV1Client(client))).finally(() => client.close())
 }
-const change = async (wanted: PeopleChange) =>
+const change = async (wanted: AuthChange) =>
   expect(await call('node', api => api.changePeople(peopleCommand(random, wanted)))).toBe('')
 const add = (name: string, ...roles: string[]) =>
   change({ kind: Kind.ADD_USER, user: { name, password, roles } })

@@ -7,9 +7,9 @@ import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { memberIdText } from '../../src/distributed/store/protocol/member-names.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import {
+  MemberAction,
+  type MemberInfo,
   MemberStage,
-  type MemberTold,
-  MemberWish,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { ReplicaMembership } from '../../src/distributed/store/replication/membership.ts'
@@ -30,7 +30,7 @@ function start(number: number, more = {}): Promise<Node> {
   return world.start({ ...machine, services: { ...services, etcd: ETCD_DEFAULTS } })
 }
 
-const members = async (): Promise<readonly MemberTold[]> =>
+const members = async (): Promise<readonly MemberInfo[]> =>
   (await world.until(group.leadersMembers())).members
 /** The members' names; a learner's is in brackets. */
 const roll = async (): Promise<string> =>
@@ -40,7 +40,7 @@ const roll = async (): Promise<string> =>
     .join(' ')
 
 /** @param afterMs - how long the node lives after it was added */
-async function deadLearner(number: number, more = {}, afterMs = 0): Promise<MemberTold> {
+async function deadLearner(number: number, more = {}, afterMs = 0): Promise<MemberInfo> {
   await start(number, more)
   const learner = await world.until(group.addLearner(place(number)))
   await world.run(afterMs)
@@ -203,7 +203,7 @@ describe('a store of three', () => {
       new RegExp(`${memberIdText(voter)} .*has a vote.*${memberIdText(learner)} .*has no vote`),
     )
     const rpc = await world.until(RpcClient.connect(router, { ...place(1), transport: 'tcp' }))
-    const byName = { wish: MemberWish.REMOVE_MEMBER, name: 'n3', address: '', port: 0 }
+    const byName = { wish: MemberAction.REMOVE_MEMBER, name: 'n3', address: '', port: 0 }
     expect(await world.until(new StoreV1Client(rpc).changeMembers(byName))).toBe('member-ambiguous')
     rpc.close()
     await world.until(group.remove(memberIdText(learner)))

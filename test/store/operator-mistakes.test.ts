@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { WITNESS_PORT } from '../../src/distributed/store/device/port.ts'
-import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import type { MembersReply } from '../../src/distributed/store/protocol/store-types.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, storeConfig } from './site.ts'
@@ -31,7 +31,7 @@ async function ask<T>(member: number, act: (group: Group) => Promise<T>): Promis
   return world.until(asked())
 }
 
-const names = ({ members }: MembersTold): string[] => members.map(({ name }) => name).sort()
+const names = ({ members }: MembersReply): string[] => members.map(({ name }) => name).sort()
 
 it('a member that the others need stays, and one that is down goes', async () => {
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))

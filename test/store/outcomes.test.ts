@@ -9,7 +9,7 @@ import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { lazyStore } from '../../src/distributed/store/client/lazy-store.ts'
 import { changePeople, peopleOf } from '../../src/distributed/store/client/people.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { PeopleChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { AuthChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { ClientQuotas } from '../../src/distributed/store/server/client-quotas.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
 import { ServedStore } from '../../src/distributed/store/server/served.ts'
@@ -110,7 +110,7 @@ const kill = (name: string) => (): void => {
   world.machine(name).disk.unmount()
   void world.node(name).kill()
 }
-const addGroup = () => changePeople(store.api, { kind: PeopleChangeKind.ADD_ROLE, addedRole: 'staff' })
+const addGroup = () => changePeople(store.api, { kind: AuthChangeKind.ADD_ROLE, addedRole: 'staff' })
 const count = (client: StoreClient, onRun = (): void => {}): Promise<void> =>
   client.transact(async txn => {
     onRun()

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import type { MembersReply } from '../../src/distributed/store/protocol/store-types.ts'
 import type { NodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
@@ -20,7 +20,7 @@ it('a member that lacks much of the log gets it; a transaction that members coul
   const router = await world.start({ ...routerConfig(3), arena })
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))
   const store = await world.until(connectStore(router, place(1)))
-  const told = async (): Promise<MembersTold['members']> => {
+  const told = async (): Promise<MembersReply['members']> => {
     const group = await world.until(Group.at(router, place(1)))
     const { members } = await world.until(group.members())
     group.close()

@@ -3,7 +3,7 @@ import { afterEach, beforeEach } from 'vitest'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import type { MembersReply } from '../../src/distributed/store/protocol/store-types.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import type { NodeEvent } from '../../src/node/base/event-log.ts'
@@ -49,7 +49,7 @@ export async function withGroup<T>(act: (group: Group) => Promise<T>): Promise<T
   return world.until(asked())
 }
 
-export const members = (): Promise<MembersTold> => withGroup(group => group.members())
+export const members = (): Promise<MembersReply> => withGroup(group => group.members())
 export const leader = async (): Promise<string> => (await members()).members.find(({ leads }) => leads)!.name
 
 /** Changes a byte of what a member wrote last. */

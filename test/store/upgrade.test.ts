@@ -15,9 +15,9 @@ import {
   SUCCEED_LEVEL,
 } from '../../src/distributed/store/protocol/levels.ts'
 import {
+  AuthChangeKind,
   CommandKind,
   commandXdr,
-  PeopleChangeKind,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { isCommand } from '../../src/distributed/store/raft/members.ts'
@@ -207,7 +207,7 @@ it('users are refused until all members support them', async () => {
     [...servers.values()]
       .find(server => server.own().isLeading)!
       .current()
-      .changePeople(peopleCommand(new Prng(1), { kind: PeopleChangeKind.ADD_ROLE, addedRole: 'shop' }))
+      .changePeople(peopleCommand(new Prng(1), { kind: AuthChangeKind.ADD_ROLE, addedRole: 'shop' }))
   await write()
   await expect(world.until(add())).rejects.toMatchObject({ reason: 'people-upgrade' })
   await restart(1, LEVEL)

@@ -7,7 +7,7 @@ import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
-import { PeopleChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { AuthChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { signCalls } from '../../src/distributed/trust/audit/call-signer.ts'
 import { fileNameOf, linesIn, parseEntry } from '../../src/distributed/trust/audit/entry.ts'
 import { AuditFiles } from '../../src/distributed/trust/audit/files.ts'
@@ -111,7 +111,7 @@ it('records a login with its person, and gives no ticket that it cannot record',
   const random = new Prng(1)
   const user = { name: 'bob', password: await hashPassword(scryptOnThread, random, 'hunter2'), roles: [] }
   const client = await world.until(RpcClient.connect(desk(), { ...placeOf(1), transport: 'tcp' }))
-  const command = peopleCommand(random, { kind: PeopleChangeKind.ADD_USER, user })
+  const command = peopleCommand(random, { kind: AuthChangeKind.ADD_USER, user })
   expect(await world.until(new StoreV1Client(client).changePeople(command))).toBe('')
   client.close()
   const server = loginServer(desk(), authorityUrl(addressOf(4)), ca.credentials(null))

@@ -12,7 +12,7 @@ import { WITNESS_PORT } from '../../src/distributed/store/device/port.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { CENTRE_MARK } from '../../src/distributed/store/people/centre-keys.ts'
 import {
-  MemberWish,
+  MemberAction,
   StoreV1Client,
   storeV1Procedures,
 } from '../../src/distributed/store/protocol/store-types.ts'
@@ -463,7 +463,7 @@ describe('the store', () => {
     await star.world.until(foundGroup(first, [place(1)]))
     const rpc = await star.world.until(RpcClient.connect(first, { ...place(1), transport: 'tcp' }))
     await star.world.run(5_000)
-    const request = { wish: MemberWish.ADD_MEMBER, name: '', ...place(2) }
+    const request = { wish: MemberAction.ADD_MEMBER, name: '', ...place(2) }
     expect(await star.world.until(new StoreV1Client(rpc).changeMembers(request))).toBe('member-unreachable')
     rpc.close()
     await expect(star.world.until(connectJobs(first, place(2)))).rejects.toThrow(/is not a node/)

@@ -55,7 +55,7 @@ describe('store/commit: two-phase', () => {
     await group.world.until(writeAll(group, 'x', 'a', 'b', 'c'))
     await group.look()
     expect(await group.openTxns('a')).toMatchObject([
-      { stage: OpenStage.TELLING, isCommitted: true, evidence: 'not confirmed by c (c:1)' },
+      { stage: OpenStage.NOTIFYING, isCommitted: true, evidence: 'not confirmed by c (c:1)' },
     ])
     isDeaf = false
     await group.look()

@@ -182,7 +182,7 @@ it('a snapshot for members of an older version has no new parts, and still shows
   const restored = new StoreState()
   for (const bytes of savedParts(state.save(), null, LEASE_ENDS_LEVEL - 1)) {
     const part = new XdrBytes().decode(savedPartXdr, bytes.slice())
-    expect(part.kind).toBeLessThanOrEqual(PartKind.SAVED_PEOPLE)
+    expect(part.kind).toBeLessThanOrEqual(PartKind.SAVED_AUTH)
     restored.load(part)
   }
   expect(restored.leases.queues.save()).toMatchObject([{ lease: holder.holder.lease, number: holder.number }])

@@ -3,7 +3,7 @@ import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { MembersTold } from '../../store/protocol/store-types.ts'
+import type { MembersReply } from '../../store/protocol/store-types.ts'
 import { ELECTION_MS } from '../../store/replication/replica.ts'
 import { ReplicaSupervisor } from '../../store/replication/replica-supervisor.ts'
 import { parseMemberAddresses } from '../addresses.ts'
@@ -236,7 +236,7 @@ export class MachineMember implements ServedMember {
   }
 
   /** Null while the files are reopened. */
-  members(): MembersTold | null {
+  members(): MembersReply | null {
     return this.supervisor.state === null ? null : this.supervisor.membership.members()
   }
 

@@ -6,6 +6,7 @@ import { keyAsText } from '../protocol/key-text.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Among,
+  type AuthCommand,
   type Change,
   type ChangeOfKey,
   type ChangesOfRevision,
@@ -17,11 +18,10 @@ import {
   type GrantRequest,
   type Holder,
   type KeyValue,
-  type LeaseQuestion,
-  type LeaseSeen,
+  type LeaseReply,
+  type LeaseRequest,
   type Operation,
   OperationKind,
-  type PeopleCommand,
   type PeopleSeen,
   type Range,
   type RangeResult,
@@ -77,12 +77,12 @@ export interface StoreApi {
   /** Returns the ids of the stores that this one succeeds. */
   predecessors?(): Awaitable<readonly bigint[]>
   /** Returns a lease's TTL, for a backup. @internal */
-  lease?(question: LeaseQuestion): Awaitable<LeaseSeen>
+  lease?(question: LeaseRequest): Awaitable<LeaseReply>
   /** Returns the undo lists of open savepoints, for a backup. */
   savepoints?(known: UndoCounts): Awaitable<SavepointsSeen>
   /** Returns users and roles, unless the caller has their revision. */
   people?(known: bigint): Awaitable<PeopleSeen>
-  changePeople?(argument: PeopleCommand): Awaitable<string>
+  changePeople?(argument: AuthCommand): Awaitable<string>
   changes(argument: ChangesRequest): Awaitable<ChangesReply>
   status(): Awaitable<StoreStatus>
   together(argument: Together): Awaitable<TxnReply>

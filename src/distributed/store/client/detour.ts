@@ -1,7 +1,7 @@
 /** Finds a way to the leader through another member, for a client whose own link to the leader is broken. */
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { MemberTold } from '../protocol/store-types.ts'
+import type { MemberInfo } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { type LineOwner, MemberConnection } from './member-connection.ts'
 
@@ -38,7 +38,7 @@ export class Detour<Api extends GroupApi> {
    * Call it when a follower names its leader. The owner gets the leader's reply, as from any line.
    * @param connection - the line that should reach the leader
    */
-  consider(follower: MemberConnection<Api>, leader: MemberTold, connection: MemberConnection<Api>): void {
+  consider(follower: MemberConnection<Api>, leader: MemberInfo, connection: MemberConnection<Api>): void {
     const now = this.host.runtime.clock.now()
     const silentMs = Math.max(
       SILENT_MS,

@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { GroupWording } from '../protocol/group-wording.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import type { MemberTold } from '../protocol/store-types.ts'
+import type { MemberInfo } from '../protocol/store-types.ts'
 import type { Obstacle } from './group-wait.ts'
 
 /** A member's ID; or text with its ID, name or address. */
@@ -13,10 +13,10 @@ export const nameText = (name: MemberName): string => (typeof name === 'string' 
 
 /** @throws StoreRefusal `member-missing`; StackError `ERR_BAD_ARGUMENT` if the name fits several members */
 export function chooseMember(
-  members: readonly MemberTold[],
+  members: readonly MemberInfo[],
   name: MemberName,
   wording: GroupWording,
-): MemberTold {
+): MemberInfo {
   const matching =
     typeof name === 'string' ? membersCalled(members, name) : members.filter(({ id }) => id === name)
   if (matching.length === 0) throw new StoreRefusal('member-missing', false, wording)
@@ -36,11 +36,11 @@ export function chooseMember(
 
 /** Whether a new member has its vote, and any member that it replaces has left. */
 export const hasJoined = (
-  members: readonly MemberTold[],
-  { id, name, address, votes }: MemberTold,
+  members: readonly MemberInfo[],
+  { id, name, address, votes }: MemberInfo,
 ): boolean => votes && !members.some(one => one.id !== id && one.name === name && one.address === address)
 
-export function notJoinedReason({ id, silent, behind, votes }: MemberTold, wording: GroupWording): Obstacle {
+export function notJoinedReason({ id, silent, behind, votes }: MemberInfo, wording: GroupWording): Obstacle {
   const because = (message: string, remedy: string): Obstacle => ({
     code: 'ERR_TIMED_OUT',
     message,

@@ -6,11 +6,11 @@ import { type GroupWording, STORE_GROUP } from '../protocol/group-wording.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
+  MemberAction,
+  type MemberInfo,
   type MemberRequest,
   MemberStage,
-  type MembersTold,
-  type MemberTold,
-  MemberWish,
+  type MembersReply,
 } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { Effects } from './effects.ts'
@@ -91,7 +91,7 @@ export class Group {
   }
 
   /** Returns the members as seen by the node that was contacted first. */
-  here(): Promise<MembersTold> {
+  here(): Promise<MembersReply> {
     return this.link.call('answer', api => api.members())
   }
 
@@ -99,12 +99,12 @@ export class Group {
    * Returns the members as the leader sees them. The contacted node answers instead if it has not joined a store yet,
    * is alone, or finds no leader.
    */
-  members(): Promise<MembersTold> {
+  members(): Promise<MembersReply> {
     return this.ask(this.waitFor('the list of members'))
   }
 
   /** Like {@link members}, but waits for a leader. */
-  leadersMembers(): Promise<MembersTold> {
+  leadersMembers(): Promise<MembersReply> {
     return this.askLeader(this.waitFor('the list of members'))
   }
 
@@ -138,11 +138,11 @@ export class Group {
   }
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
-  async addLearner({ address, port }: MemberAddress): Promise<MemberTold> {
+  async addLearner({ address, port }: MemberAddress): Promise<MemberInfo> {
     const wait = this.waitFor(`${this.wording.theGroup} to add ${address}`)
-    let added: MemberTold | undefined
+    let added: MemberInfo | undefined
     await Effects.of(async effects => {
-      await this.change(wait, effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
+      await this.change(wait, effects, { wish: MemberAction.ADD_MEMBER, name: '', address, port })
       // Members are listed in the order in which they were added, and dead ones may have this address too.
       added = (await this.askLeader(wait)).members.findLast(
         one => one.address === address && one.port === port,
@@ -157,12 +157,12 @@ export class Group {
    * @param onSeen - receives the leader's view at each look
    */
   async untilJoined(
-    { id, name, address }: MemberTold,
-    onSeen?: (member: MemberTold, all: readonly MemberTold[]) => void,
+    { id, name, address }: MemberInfo,
+    onSeen?: (member: MemberInfo, all: readonly MemberInfo[]) => void,
   ): Promise<void> {
     const wait = this.waitFor(`${name} (${memberIdText(id)}) to get its vote`, true)
     let closest = { behind: Number.POSITIVE_INFINITY, atMs: 0 }
-    const obstacleIn = ({ stage, members }: MembersTold): Obstacle | null => {
+    const obstacleIn = ({ stage, members }: MembersReply): Obstacle | null => {
       if (stage !== MemberStage.LEADING) return this.refusal('not-leader')
       // If the node has been replaced meanwhile, its successor is the one that answers.
       const member =
@@ -185,12 +185,12 @@ export class Group {
     const wait = this.waitFor(`the removal of ${nameText(member)}`)
     await Effects.of(async effects => {
       const id = await this.identify(wait, member)
-      const isGone = ({ members }: MembersTold): boolean => members.every(one => one.id !== id)
+      const isGone = ({ members }: MembersReply): boolean => members.every(one => one.id !== id)
       // A leader that removes itself steps down before it can answer, and never learns the new leader. Any other
       // follower may show a removal that is not committed.
-      const isDone = (reported: MembersTold): boolean =>
+      const isDone = (reported: MembersReply): boolean =>
         isGone(reported) && (reported.stage === MemberStage.LEADING || reported.self === id)
-      await this.changeMember(wait, effects, MemberWish.REMOVE_MEMBER, id, isDone)
+      await this.changeMember(wait, effects, MemberAction.REMOVE_MEMBER, id, isDone)
       await this.until(wait, reported => (isGone(reported) ? null : this.refusal('members-busy')))
     })
   }
@@ -201,7 +201,7 @@ export class Group {
     await Effects.of(async effects => {
       const id = await this.identify(wait, member)
       for (let requests = 0; requests < REQUESTS_MAX; requests++) {
-        await this.changeMember(wait, effects, MemberWish.LEAD_NEXT, id)
+        await this.changeMember(wait, effects, MemberAction.TRANSFER_LEADERSHIP, id)
         for (let polls = 0; polls < POLLS_MAX; polls++) {
           if ((await this.ask(wait)).members.some(one => one.id === id && one.leads)) return
           await this.pause(wait, this.refusal('member-late'))
@@ -218,7 +218,12 @@ export class Group {
   async setWitness(endpoint: string): Promise<void> {
     const wait = this.waitFor('the change of the quorum device')
     await Effects.of(async effects => {
-      await this.change(wait, effects, { wish: MemberWish.SET_WITNESS, name: '', address: endpoint, port: 0 })
+      await this.change(wait, effects, {
+        wish: MemberAction.SET_WITNESS,
+        name: '',
+        address: endpoint,
+        port: 0,
+      })
       await this.until(wait, ({ witness }) => (witness === endpoint ? null : this.refusal('members-busy')))
     })
   }
@@ -229,7 +234,7 @@ export class Group {
     // A store that is not replicated, or not founded, says in its refusal why it has no members.
     if (stage !== MemberStage.LEADING)
       await this.request(wait, api =>
-        api.changeMembers({ wish: MemberWish.LEAD_NEXT, name: '', address: '', port: 0 }),
+        api.changeMembers({ wish: MemberAction.TRANSFER_LEADERSHIP, name: '', address: '', port: 0 }),
       )
     return chooseMember(members, member, this.wording).id
   }
@@ -241,9 +246,9 @@ export class Group {
   private changeMember(
     wait: GroupWait,
     effects: Effects,
-    wish: MemberWish,
+    wish: MemberAction,
     id: bigint,
-    isDone: (reported: MembersTold) => boolean = () => false,
+    isDone: (reported: MembersReply) => boolean = () => false,
   ): Promise<void> {
     return this.request(wait, async api => {
       const before = await api.members()
@@ -269,7 +274,7 @@ export class Group {
     if (refusal !== '') throw this.refusal(refusal)
   }
 
-  private async ask(wait: GroupWait): Promise<MembersTold> {
+  private async ask(wait: GroupWait): Promise<MembersReply> {
     for (let polls = 0; ; polls++) {
       const reported = await this.retry(wait, api => api.members())
       if (reported.stage !== MemberStage.FOLLOWING || polls === POLLS_MAX) return reported
@@ -277,7 +282,7 @@ export class Group {
     }
   }
 
-  private askLeader(wait: GroupWait): Promise<MembersTold> {
+  private askLeader(wait: GroupWait): Promise<MembersReply> {
     return this.until(wait, ({ stage }) =>
       stage === MemberStage.FOLLOWING ? this.refusal('not-leader') : null,
     )
@@ -286,8 +291,8 @@ export class Group {
   /** @param obstacleIn - returns null when the wait is over */
   private async until(
     wait: GroupWait,
-    obstacleIn: (reported: MembersTold) => Obstacle | null,
-  ): Promise<MembersTold> {
+    obstacleIn: (reported: MembersReply) => Obstacle | null,
+  ): Promise<MembersReply> {
     for (;;) {
       const reported = await this.ask(wait)
       const obstacle = obstacleIn(reported)

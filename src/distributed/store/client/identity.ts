@@ -7,7 +7,7 @@ import { LOADING_KEY } from '../people/centre-keys.ts'
 import { keyOf } from '../protocol/bytes.ts'
 import { STORE_GROUP } from '../protocol/group-wording.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import { MemberStage, type MembersTold, StoreV1Client, type Txn } from '../protocol/store-types.ts'
+import { MemberStage, type MembersReply, StoreV1Client, type Txn } from '../protocol/store-types.ts'
 import { doneIn } from '../state/replies.ts'
 import { readRange } from './pages.ts'
 
@@ -85,7 +85,7 @@ export const expectStore =
   }
 
 /** The failure of a connection that must not carry calls. It is temporary, since other addresses may have members. */
-export function notMember({ cluster, stage }: MembersTold, cause?: Error): StackError {
+export function notMember({ cluster, stage }: MembersReply, cause?: Error): StackError {
   const unknown = stage === MemberStage.WAITING ? 'the node waits for a store' : 'no member leads'
   return new StackError('ERR_BUSY', `${cluster === 0n ? unknown : 'another store answers'} there`, { cause })
 }

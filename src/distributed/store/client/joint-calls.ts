@@ -132,8 +132,8 @@ export class JointCalls implements JointApi {
 
   private async askOnce(question: (api: StoreV1Client) => Promise<Outcome>): Promise<Outcome> {
     const { link } = this
-    const outcome = await link.call('answer', question).catch(() => Outcome.ELSEWHERE)
-    if (outcome === Outcome.ELSEWHERE && !link.isClosed && this.host.runtime.gone === null)
+    const outcome = await link.call('answer', question).catch(() => Outcome.OTHER_MEMBER)
+    if (outcome === Outcome.OTHER_MEMBER && !link.isClosed && this.host.runtime.gone === null)
       await link.backOff()
     return outcome
   }

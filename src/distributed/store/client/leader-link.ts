@@ -13,7 +13,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { asTooOld } from '../../rpc/unknown-procedure.ts'
 import type { GroupWording } from '../protocol/group-wording.ts'
-import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
+import { MemberStage, type MembersReply, StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { Detour } from './detour.ts'
 import { formatEndpoint, kindOf, type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
@@ -82,7 +82,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   /** The addresses that the link was made with. They are never forgotten. */
   readonly given: readonly MemberConnection<Api>[]
   /** The members in the leader's last answer, or in a follower's before that. */
-  private members: MembersTold['members'] = []
+  private members: MembersReply['members'] = []
   private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
   private repliedAt: Instant
   /** Timeout multiplier. Doubles each time the member is slow to answer but is still the leader. */
@@ -305,7 +305,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     return this.finding
   }
 
-  isOther({ cluster, stage, self }: MembersTold): boolean | null {
+  isOther({ cluster, stage, self }: MembersReply): boolean | null {
     if (this.used.length === 0) return null
     if (cluster !== 0n) return cluster !== this.cluster
     if (stage === MemberStage.WAITING) return true
@@ -313,7 +313,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     return this.members.some(({ id }) => id === self) ? false : null
   }
 
-  onReply(connection: MemberConnection<Api>, reply: MembersTold): void {
+  onReply(connection: MemberConnection<Api>, reply: MembersReply): void {
     const { members, stage, term } = reply
     if (this.isClosed) return
     this.search.end()
@@ -343,7 +343,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
 
   private considerDetour(
     follower: MemberConnection<Api>,
-    { members, self, term, cluster }: MembersTold,
+    { members, self, term, cluster }: MembersReply,
   ): void {
     const leader = members.find(({ leads, id }) => leads && id !== self)
     if (leader === undefined || term < this.term || follower.relay !== null || cluster === 0n) return
@@ -356,7 +356,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
    * Whether the reply comes from the current leader at another address, such as its IPv6 one, while the current address
    * may still work. A move would end the calls in progress, and cost the leader a handshake whenever it is late.
    */
-  private staysAtAddress(connection: MemberConnection<Api>, { self }: MembersTold): boolean {
+  private staysAtAddress(connection: MemberConnection<Api>, { self }: MembersReply): boolean {
     const { leader, now } = this
     if (this.current.relay !== null && connection.relay === null) return false
     if (leader?.id !== self || !this.current.isMember) return false

@@ -1,6 +1,6 @@
 /** What a client can tell from the members' answers about why its store has no leader. */
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../protocol/store-types.ts'
 
 /**
  * - `no-majority`: the members that answer know no leader.
@@ -29,7 +29,7 @@ export class Leaderless {
   /** How often the term has risen since a leader last worked. */
   private rises = 0
 
-  note({ stage, members, term }: MembersTold, now: Instant): void {
+  note({ stage, members, term }: MembersReply, now: Instant): void {
     if (stage === MemberStage.ALONE) return
     this.answeredAt = stage === MemberStage.WAITING || members.some(one => one.leads) ? null : now
     if (stage === MemberStage.WAITING) return

@@ -6,7 +6,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import { checkedClient } from '../../rpc/client/checked-client.ts'
 import { type RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
-import { MemberStage, type MembersTold, type StoreV1Client } from '../protocol/store-types.ts'
+import { MemberStage, type MembersReply, type StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi, GroupApiOf } from '../replication/group-api.ts'
 import { type ForeignStore, type MemberAddress, notMember } from './identity.ts'
 
@@ -41,9 +41,9 @@ export interface LineOwner<Api extends GroupApi> {
   readonly used: readonly bigint[]
   readonly current: MemberConnection<Api>
   /** True if the reply comes from another store, false if from this one, and null if it does not say. */
-  isOther(reply: MembersTold): boolean | null
+  isOther(reply: MembersReply): boolean | null
   /** Called with each answer to a query that does not come from another store. */
-  onReply(connection: MemberConnection<Api>, reply: MembersTold): void
+  onReply(connection: MemberConnection<Api>, reply: MembersReply): void
   /** Called when a line has found no member of the store. */
   onMiss(connection: MemberConnection<Api>): void
 }
@@ -60,7 +60,7 @@ interface Connection<Api> {
   readonly api: Api
   readonly openedAt: Instant
   /** The answer that passed the last check. */
-  greeting: MembersTold | null
+  greeting: MembersReply | null
 }
 
 export class MemberConnection<Api extends GroupApi = StoreV1Client> {
@@ -165,7 +165,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
   }
 
   /** @throws StackError unless the server is a member of the owner's store */
-  private async check(api: Api): Promise<MembersTold> {
+  private async check(api: Api): Promise<MembersReply> {
     const reply = await this.query(api)
     const isOther = this.owner.isOther(reply)
     if (isOther !== true) this.noteAnswer(isOther === false)
@@ -199,7 +199,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     this.owner.onMiss(this)
   }
 
-  private async query(api: Api): Promise<MembersTold> {
+  private async query(api: Api): Promise<MembersReply> {
     const startedAt = this.now
     const reply = await api.members()
     const ms = Math.max(1, this.now - startedAt) / 1_000
@@ -256,7 +256,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     this.connection = this.asked = null
   }
 
-  private answered(connection: Connection<Api>, reply: MembersTold): void {
+  private answered(connection: Connection<Api>, reply: MembersReply): void {
     if (connection !== this.connection && connection !== this.overdue) return
     for (const other of [this.connection, this.overdue]) if (other !== connection) other?.client.close()
     this.connection = connection
@@ -318,7 +318,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
 
 export const keyOfEndpoint = ({ address, port }: MemberAddress): string => `${address} ${port}`
 
-const isLeaderless = ({ stage, members }: MembersTold): boolean =>
+const isLeaderless = ({ stage, members }: MembersReply): boolean =>
   stage === MemberStage.FOLLOWING && !members.some(one => one.leads)
 
 /** Marks the failure of a check that has recorded its result. */

@@ -3,7 +3,7 @@
 import { HostRandom } from '../../../stack/base/host-random.ts'
 import { peopleCommand } from '../people/commands.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import type { PeopleChange, PeopleRecords } from '../protocol/store-types.ts'
+import type { AuthChange, PeopleRecords } from '../protocol/store-types.ts'
 import type { StoreApi } from './client.ts'
 
 /** @throws StoreRefusal */
@@ -14,7 +14,7 @@ export async function peopleOf(api: StoreApi): Promise<PeopleRecords> {
 }
 
 /** @throws StoreRefusal */
-export async function changePeople(api: StoreApi, change: PeopleChange): Promise<void> {
+export async function changePeople(api: StoreApi, change: AuthChange): Promise<void> {
   const refusal = await api.changePeople!(peopleCommand(new HostRandom(), change))
   if (refusal !== '') throw new StoreRefusal(refusal)
 }

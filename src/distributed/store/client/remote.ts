@@ -6,11 +6,11 @@ import { STORE_PORT } from '../protocol/port.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type {
   Among,
+  AuthCommand,
   Change,
   ChangesRequest,
   GrantRequest,
   Holder,
-  PeopleCommand,
   StoreStatus,
   StoreV1Client,
   Together,
@@ -124,7 +124,7 @@ export async function connectToStore(
     jump: (revision: bigint) => refusable(api => api.jump(revision), 'compaction'),
     predecessors: () => sure(api => api.predecessors(), 'read'),
     people: (known: bigint) => sure(api => api.people(known), 'read'),
-    changePeople: (command: PeopleCommand) => refusable(api => api.changePeople(command), 'change'),
+    changePeople: (command: AuthCommand) => refusable(api => api.changePeople(command), 'change'),
     changes: (request: ChangesRequest) => {
       const { waitMs } = request
       const ask = (api: StoreV1Client) => {

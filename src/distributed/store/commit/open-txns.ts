@@ -2,8 +2,8 @@
 
 import {
   type Change,
-  type Decided,
-  OPEN_TOLD,
+  type DecisionRecord,
+  LISTED_TXNS,
   OpenStage,
   type OpenTxn,
   type Prepare,
@@ -36,7 +36,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     ...keysOf(change),
     evidence: coordinator.cluster === 0n ? 'a majority of these stores decides' : participant.evidenceOf(id),
   })
-  const byHand = ({ id, isCommitted, byHand }: Decided): OpenTxn => {
+  const byHand = ({ id, isCommitted, byHand }: DecisionRecord): OpenTxn => {
     const { coordinator, atMs, isContradicted } = byHand!
     const stage = isContradicted ? OpenStage.CONTRADICTED : OpenStage.DECIDED_BY_HAND
     const decision = isCommitted ? 'aborted' : 'committed'
@@ -52,7 +52,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     to: readonly StorePlace[],
   ): OpenTxn => ({
     id,
-    stage: OpenStage.TELLING,
+    stage: OpenStage.NOTIFYING,
     isCommitted,
     coordinator: own,
     ageMs: ageMs(atMs),
@@ -70,7 +70,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     ...joint.sites
       .filter(({ phase }) => phase === 'committed' || phase === 'aborted')
       .map(site => describeOpen(site.id, site.atMs, site.phase === 'committed', sites.waitsFor(site))),
-  ].slice(0, OPEN_TOLD)
+  ].slice(0, LISTED_TXNS)
 }
 
 const nameOf = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`

@@ -31,7 +31,7 @@ const ANSWERS = {
   [Outcome.COMMITTED]: 'the coordinator committed it',
   [Outcome.ABORTED]: 'the coordinator aborted it',
   [Outcome.MOVED]: "another store answers at the coordinator's address",
-  [Outcome.ELSEWHERE]: 'no member of the coordinator leads, or it is being opened',
+  [Outcome.OTHER_MEMBER]: 'no member of the coordinator leads, or it is being opened',
 }
 
 export class Participant {
@@ -160,7 +160,7 @@ export class Participant {
     }
     this.evidence.set(txnName(id), ANSWERS[outcome])
     await this.applyOutcome(id, outcome, coordinator)
-    return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
+    return outcome !== Outcome.MOVED && outcome !== Outcome.OTHER_MEMBER
   }
 
   /** @returns whether another participant knew the decision */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../stack/base/prng.ts'
-import { PeopleChangeKind as Kind, type PeopleChange, type UserRecord } from '../protocol/store-types.ts'
+import { type AuthChange, AuthChangeKind as Kind, type UserRecord } from '../protocol/store-types.ts'
 import { rangeEnd } from '../state/history.ts'
 import { peopleCommand } from './commands.ts'
 import { People } from './people.ts'
@@ -10,12 +10,12 @@ import { KeyRights, type KeySpan } from './rights.ts'
 
 const random = new Prng(1)
 const password = { cost: 1, salt: new Uint8Array(16), hash: new Uint8Array(32) }
-const add = (name: string, more: Partial<UserRecord> = {}): PeopleChange => ({
+const add = (name: string, more: Partial<UserRecord> = {}): AuthChange => ({
   kind: Kind.ADD_USER,
   user: { name, password, roles: [], ...more },
 })
-const ENFORCE: PeopleChange = { kind: Kind.ENFORCE, isEnforced: true }
-const after = (start: People, ...changes: PeopleChange[]): People =>
+const ENFORCE: AuthChange = { kind: Kind.ENFORCE, isEnforced: true }
+const after = (start: People, ...changes: AuthChange[]): People =>
   changes.reduce((people, change) => people.after(peopleCommand(random, change)), start)
 const enforced = after(People.NONE, add('alice', { roles: ['root'] }), add('bob'), ENFORCE)
 
@@ -26,10 +26,10 @@ describe('store/people', () => {
     expect(removed.after(command)).toBe(removed)
   })
 
-  it.each<[string, PeopleChange]>([
+  it.each<[string, AuthChange]>([
     ['no-administrator', { kind: Kind.REMOVE_USER, removedUser: 'alice' }],
     ['no-administrator', { kind: Kind.REVOKE_ROLE, revoked: { user: 'alice', role: 'root' } }],
-    ['no-administrator', { kind: Kind.REPLACE_PEOPLE, records: { isEnforced: true, users: [], roles: [] } }],
+    ['no-administrator', { kind: Kind.REPLACE_RECORDS, records: { isEnforced: true, users: [], roles: [] } }],
     ['name-invalid', add('a\nb')],
     ['name-invalid', add('a'.repeat(65))],
     ['password-cost', add('carol', { password: { ...password, cost: 30 } })],
@@ -39,7 +39,7 @@ describe('store/people', () => {
   })
 
   it('all records together have a limit', () => {
-    const permit = (i: number): PeopleChange => ({
+    const permit = (i: number): AuthChange => ({
       kind: Kind.PERMIT,
       permitted: {
         role: 'root',

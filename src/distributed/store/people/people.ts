@@ -6,13 +6,13 @@
 import { unreachable } from '../../../stack/base/assert.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
+  type AuthChange,
+  AuthChangeKind,
+  type AuthCommand,
   type KeyPermission,
-  type PeopleChange,
-  PeopleChangeKind,
-  type PeopleCommand,
   type PeopleRecords,
   type RoleRecord,
-  type SavedPeople,
+  type SavedAuth,
   type UserRecord,
 } from '../protocol/store-types.ts'
 import { RECORD_BYTES } from '../protocol/weight.ts'
@@ -35,13 +35,13 @@ export class People {
     recent: [],
   })
 
-  readonly saved: SavedPeople
+  readonly saved: SavedAuth
   readonly users: ReadonlyMap<string, UserRecord>
   readonly roles: ReadonlyMap<string, RoleRecord>
   readonly hasAdministrator: boolean
   private readonly rights = new Map<string, KeyRights>()
 
-  constructor(saved: SavedPeople) {
+  constructor(saved: SavedAuth) {
     const { users, roles } = saved.records
     this.saved = saved
     this.users = new Map(users.map(user => [user.name, user]))
@@ -86,12 +86,12 @@ export class People {
   }
 
   /** @returns the table after the command @throws StoreRefusal */
-  after({ id, change, tokenKey }: PeopleCommand): People {
+  after({ id, change, tokenKey }: AuthCommand): People {
     const { saved } = this
     if (saved.recent.includes(id)) return this
     const records = { ...saved.records, ...this.changed(change) }
     refuseIf(bytesOf(records) > PEOPLE_BYTES_MAX, 'people-full')
-    const keepsTokens = this.isEnforced && change.kind !== PeopleChangeKind.REPLACE_PEOPLE
+    const keepsTokens = this.isEnforced && change.kind !== AuthChangeKind.REPLACE_RECORDS
     const next = new People({
       records,
       revision: saved.revision + 1n,
@@ -102,46 +102,46 @@ export class People {
     return next
   }
 
-  private changed(change: PeopleChange): Partial<PeopleRecords> {
+  private changed(change: AuthChange): Partial<PeopleRecords> {
     const { users, roles } = this.saved.records
     switch (change.kind) {
-      case PeopleChangeKind.ENFORCE:
+      case AuthChangeKind.ENFORCE:
         return { isEnforced: change.isEnforced }
-      case PeopleChangeKind.ADD_USER:
+      case AuthChangeKind.ADD_USER:
         return this.addUser(change.user)
-      case PeopleChangeKind.REMOVE_USER:
+      case AuthChangeKind.REMOVE_USER:
         refuseIf(this.isEnforced && change.removedUser === ROOT, 'root-needed')
         return { users: without(users, this.user(change.removedUser).name) }
-      case PeopleChangeKind.SET_PASSWORD: {
+      case AuthChangeKind.SET_PASSWORD: {
         const { user, password } = change.newPassword
         checkPassword(password)
         return { users: withRecord(users, { ...this.user(user), password }) }
       }
-      case PeopleChangeKind.GRANT_ROLE: {
+      case AuthChangeKind.GRANT_ROLE: {
         const user = this.user(change.granted.user)
         const { role } = change.granted
         // As in etcd, the role root needs no record.
         if (role !== ROOT) this.role(role)
         return { users: withRecord(users, withRoles(user, [...user.roles, role])) }
       }
-      case PeopleChangeKind.REVOKE_ROLE: {
+      case AuthChangeKind.REVOKE_ROLE: {
         const { user: name, role } = change.revoked
         refuseIf(this.isEnforced && name === ROOT && role === ROOT, 'root-needed')
         refuseIf(!this.user(name).roles.includes(role), 'role-not-granted')
         return { users: withRecord(users, withoutRole(this.user(name), role)) }
       }
-      case PeopleChangeKind.ADD_ROLE:
+      case AuthChangeKind.ADD_ROLE:
         checkName(change.addedRole, 'role-empty')
         refuseIf(this.roles.has(change.addedRole), 'role-taken')
         return { roles: withRecord(roles, { name: change.addedRole, permissions: [] }) }
-      case PeopleChangeKind.REMOVE_ROLE: {
+      case AuthChangeKind.REMOVE_ROLE: {
         refuseIf(this.isEnforced && change.removedRole === ROOT, 'root-needed')
         const { name } = this.role(change.removedRole)
         return { roles: without(roles, name), users: users.map(user => withoutRole(user, name)) }
       }
-      case PeopleChangeKind.PERMIT:
+      case AuthChangeKind.PERMIT:
         return this.permit(change.permitted.role, change.permitted.permission)
-      case PeopleChangeKind.REPLACE_PEOPLE:
+      case AuthChangeKind.REPLACE_RECORDS:
         checkRecords(change.records)
         return change.records
       default:

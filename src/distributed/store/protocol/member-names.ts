@@ -1,7 +1,7 @@
 /** How requests and commands name a member. Only its ID is unique: a node with a new disk keeps its name and address. */
-import type { MemberTold } from './store-types.ts'
+import type { MemberInfo } from './store-types.ts'
 
-type Named = Pick<MemberTold, 'id' | 'name' | 'address' | 'port'>
+type Named = Pick<MemberInfo, 'id' | 'name' | 'address' | 'port'>
 
 /** A member's ID in hexadecimal, as etcdctl shows it too. */
 export const memberIdText = (id: bigint): string => id.toString(16)

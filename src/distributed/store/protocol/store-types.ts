@@ -14,14 +14,14 @@ export const SALT_BYTES = 16
 export const HASH_BYTES = 32
 export const TOKEN_KEY_BYTES = 32
 export const PREDECESSORS = 64
-export const AT_ONCE = 1024
+export const BATCH_CHANGES = 1024
 export const TXN_ID_BYTES = 16
 export const PARTICIPANTS = 64
 export const SITES = 30
-export const OPEN_TOLD = 1000
-export const KEYS_TOLD = 16
-export const KEY_TOLD_BYTES = 200
-export const LEASES_TOLD = 1000
+export const LISTED_TXNS = 1000
+export const LISTED_KEYS = 16
+export const KEY_PREVIEW_BYTES = 200
+export const LISTED_LEASES = 1000
 
 /** A key, as text. */
 export type Key = string
@@ -301,8 +301,8 @@ export const grantXdr: XdrCodec<Grant> = xdr.struct(() => ({
   savepoint: xdr.bool,
 }))
 
-export type PeopleName = string
-export const peopleNameXdr: XdrCodec<PeopleName> = xdr.string(256)
+export type AuthName = string
+export const authNameXdr: XdrCodec<AuthName> = xdr.string(256)
 
 /** scrypt (RFC 7914) with N = 2^cost, r = 8, p = 1. */
 export interface PasswordHash {
@@ -318,14 +318,14 @@ export const passwordHashXdr: XdrCodec<PasswordHash> = xdr.struct(() => ({
 
 /** A user without a password is identified only by a certificate. */
 export interface UserRecord {
-  readonly name: PeopleName
+  readonly name: AuthName
   readonly password: PasswordHash | null
-  readonly roles: readonly PeopleName[]
+  readonly roles: readonly AuthName[]
 }
 export const userRecordXdr: XdrCodec<UserRecord> = xdr.struct(() => ({
-  name: peopleNameXdr,
+  name: authNameXdr,
   password: xdr.optional(passwordHashXdr),
-  roles: xdr.array(peopleNameXdr),
+  roles: xdr.array(authNameXdr),
 }))
 
 export interface KeyPermission {
@@ -342,11 +342,11 @@ export const keyPermissionXdr: XdrCodec<KeyPermission> = xdr.struct(() => ({
 }))
 
 export interface RoleRecord {
-  readonly name: PeopleName
+  readonly name: AuthName
   readonly permissions: readonly KeyPermission[]
 }
 export const roleRecordXdr: XdrCodec<RoleRecord> = xdr.struct(() => ({
-  name: peopleNameXdr,
+  name: authNameXdr,
   permissions: xdr.array(keyPermissionXdr),
 }))
 
@@ -362,33 +362,33 @@ export const peopleRecordsXdr: XdrCodec<PeopleRecords> = xdr.struct(() => ({
 }))
 
 export interface NewPassword {
-  readonly user: PeopleName
+  readonly user: AuthName
   readonly password: PasswordHash | null
 }
 export const newPasswordXdr: XdrCodec<NewPassword> = xdr.struct(() => ({
-  user: peopleNameXdr,
+  user: authNameXdr,
   password: xdr.optional(passwordHashXdr),
 }))
 
 export interface RoleOfUser {
-  readonly user: PeopleName
-  readonly role: PeopleName
+  readonly user: AuthName
+  readonly role: AuthName
 }
 export const roleOfUserXdr: XdrCodec<RoleOfUser> = xdr.struct(() => ({
-  user: peopleNameXdr,
-  role: peopleNameXdr,
+  user: authNameXdr,
+  role: authNameXdr,
 }))
 
 export interface PermissionOfRole {
-  readonly role: PeopleName
+  readonly role: AuthName
   readonly permission: KeyPermission
 }
 export const permissionOfRoleXdr: XdrCodec<PermissionOfRole> = xdr.struct(() => ({
-  role: peopleNameXdr,
+  role: authNameXdr,
   permission: keyPermissionXdr,
 }))
 
-export const PeopleChangeKind = {
+export const AuthChangeKind = {
   ENFORCE: 0,
   ADD_USER: 1,
   REMOVE_USER: 2,
@@ -398,50 +398,50 @@ export const PeopleChangeKind = {
   ADD_ROLE: 6,
   REMOVE_ROLE: 7,
   PERMIT: 8,
-  REPLACE_PEOPLE: 9,
+  REPLACE_RECORDS: 9,
 } as const
-export type PeopleChangeKind = (typeof PeopleChangeKind)[keyof typeof PeopleChangeKind]
-export const peopleChangeKindXdr: XdrCodec<PeopleChangeKind> = xdr.enum(PeopleChangeKind)
+export type AuthChangeKind = (typeof AuthChangeKind)[keyof typeof AuthChangeKind]
+export const authChangeKindXdr: XdrCodec<AuthChangeKind> = xdr.enum(AuthChangeKind)
 
 /** - PERMIT: a permission that allows nothing removes the one for its range */
-export type PeopleChange =
-  | { readonly kind: typeof PeopleChangeKind.ENFORCE; readonly isEnforced: boolean }
-  | { readonly kind: typeof PeopleChangeKind.ADD_USER; readonly user: UserRecord }
-  | { readonly kind: typeof PeopleChangeKind.REMOVE_USER; readonly removedUser: PeopleName }
-  | { readonly kind: typeof PeopleChangeKind.SET_PASSWORD; readonly newPassword: NewPassword }
-  | { readonly kind: typeof PeopleChangeKind.GRANT_ROLE; readonly granted: RoleOfUser }
-  | { readonly kind: typeof PeopleChangeKind.REVOKE_ROLE; readonly revoked: RoleOfUser }
-  | { readonly kind: typeof PeopleChangeKind.ADD_ROLE; readonly addedRole: PeopleName }
-  | { readonly kind: typeof PeopleChangeKind.REMOVE_ROLE; readonly removedRole: PeopleName }
-  | { readonly kind: typeof PeopleChangeKind.PERMIT; readonly permitted: PermissionOfRole }
-  | { readonly kind: typeof PeopleChangeKind.REPLACE_PEOPLE; readonly records: PeopleRecords }
-export const peopleChangeXdr: XdrCodec<PeopleChange> = xdr.union('kind', peopleChangeKindXdr, () => ({
-  [PeopleChangeKind.ENFORCE]: { isEnforced: xdr.bool },
-  [PeopleChangeKind.ADD_USER]: { user: userRecordXdr },
-  [PeopleChangeKind.REMOVE_USER]: { removedUser: peopleNameXdr },
-  [PeopleChangeKind.SET_PASSWORD]: { newPassword: newPasswordXdr },
-  [PeopleChangeKind.GRANT_ROLE]: { granted: roleOfUserXdr },
-  [PeopleChangeKind.REVOKE_ROLE]: { revoked: roleOfUserXdr },
-  [PeopleChangeKind.ADD_ROLE]: { addedRole: peopleNameXdr },
-  [PeopleChangeKind.REMOVE_ROLE]: { removedRole: peopleNameXdr },
-  [PeopleChangeKind.PERMIT]: { permitted: permissionOfRoleXdr },
-  [PeopleChangeKind.REPLACE_PEOPLE]: { records: peopleRecordsXdr },
+export type AuthChange =
+  | { readonly kind: typeof AuthChangeKind.ENFORCE; readonly isEnforced: boolean }
+  | { readonly kind: typeof AuthChangeKind.ADD_USER; readonly user: UserRecord }
+  | { readonly kind: typeof AuthChangeKind.REMOVE_USER; readonly removedUser: AuthName }
+  | { readonly kind: typeof AuthChangeKind.SET_PASSWORD; readonly newPassword: NewPassword }
+  | { readonly kind: typeof AuthChangeKind.GRANT_ROLE; readonly granted: RoleOfUser }
+  | { readonly kind: typeof AuthChangeKind.REVOKE_ROLE; readonly revoked: RoleOfUser }
+  | { readonly kind: typeof AuthChangeKind.ADD_ROLE; readonly addedRole: AuthName }
+  | { readonly kind: typeof AuthChangeKind.REMOVE_ROLE; readonly removedRole: AuthName }
+  | { readonly kind: typeof AuthChangeKind.PERMIT; readonly permitted: PermissionOfRole }
+  | { readonly kind: typeof AuthChangeKind.REPLACE_RECORDS; readonly records: PeopleRecords }
+export const authChangeXdr: XdrCodec<AuthChange> = xdr.union('kind', authChangeKindXdr, () => ({
+  [AuthChangeKind.ENFORCE]: { isEnforced: xdr.bool },
+  [AuthChangeKind.ADD_USER]: { user: userRecordXdr },
+  [AuthChangeKind.REMOVE_USER]: { removedUser: authNameXdr },
+  [AuthChangeKind.SET_PASSWORD]: { newPassword: newPasswordXdr },
+  [AuthChangeKind.GRANT_ROLE]: { granted: roleOfUserXdr },
+  [AuthChangeKind.REVOKE_ROLE]: { revoked: roleOfUserXdr },
+  [AuthChangeKind.ADD_ROLE]: { addedRole: authNameXdr },
+  [AuthChangeKind.REMOVE_ROLE]: { removedRole: authNameXdr },
+  [AuthChangeKind.PERMIT]: { permitted: permissionOfRoleXdr },
+  [AuthChangeKind.REPLACE_RECORDS]: { records: peopleRecordsXdr },
 }))
 
-export interface PeopleCommand {
+export interface AuthCommand {
   /** random: a command that is sent again takes effect once */
   readonly id: bigint
-  readonly change: PeopleChange
+  readonly change: AuthChange
   /** random: signs tokens, if this command begins to enforce permissions */
   readonly tokenKey: Uint8Array
 }
-export const peopleCommandXdr: XdrCodec<PeopleCommand> = xdr.struct(() => ({
+export const authCommandXdr: XdrCodec<AuthCommand> = xdr.struct(() => ({
   id: xdr.hyper,
-  change: peopleChangeXdr,
+  change: authChangeXdr,
   tokenKey: xdr.opaqueFixed(32),
 }))
 
-export interface SavedPeople {
+export interface SavedAuth {
   readonly records: PeopleRecords
   /** number of changes */
   readonly revision: bigint
@@ -449,7 +449,7 @@ export interface SavedPeople {
   /** ids of the last commands */
   readonly recent: readonly bigint[]
 }
-export const savedPeopleXdr: XdrCodec<SavedPeople> = xdr.struct(() => ({
+export const savedAuthXdr: XdrCodec<SavedAuth> = xdr.struct(() => ({
   records: peopleRecordsXdr,
   revision: xdr.hyper,
   tokenKey: xdr.opaque(32),
@@ -504,7 +504,7 @@ export type Command =
   | { readonly kind: typeof CommandKind.SITE; readonly site: SiteState }
   | { readonly kind: typeof CommandKind.SEVERAL; readonly several: readonly Change[] }
   | { readonly kind: typeof CommandKind.JUMP; readonly jumped: bigint }
-  | { readonly kind: typeof CommandKind.PEOPLE; readonly people: PeopleCommand }
+  | { readonly kind: typeof CommandKind.PEOPLE; readonly people: AuthCommand }
   | { readonly kind: typeof CommandKind.SUCCEED; readonly predecessors: StoreIds }
 export const commandXdr: XdrCodec<Command> = xdr.union('kind', commandKindXdr, () => ({
   [CommandKind.CHANGE]: { change: changeXdr },
@@ -520,7 +520,7 @@ export const commandXdr: XdrCodec<Command> = xdr.union('kind', commandKindXdr, (
   [CommandKind.SITE]: { site: siteStateXdr },
   [CommandKind.SEVERAL]: { several: xdr.array(changeXdr, 1024) },
   [CommandKind.JUMP]: { jumped: xdr.hyper },
-  [CommandKind.PEOPLE]: { people: peopleCommandXdr },
+  [CommandKind.PEOPLE]: { people: authCommandXdr },
   [CommandKind.SUCCEED]: { predecessors: storeIdsXdr },
 }))
 
@@ -607,27 +607,27 @@ export const commitXdr: XdrCodec<Commit> = xdr.struct(() => ({
 }))
 
 /** A person decided, and the coordinator has not said the same. */
-export interface ByHand {
+export interface HeuristicDecision {
   readonly coordinator: StorePlace
   readonly atMs: number
   readonly isContradicted: boolean
 }
-export const byHandXdr: XdrCodec<ByHand> = xdr.struct(() => ({
+export const heuristicDecisionXdr: XdrCodec<HeuristicDecision> = xdr.struct(() => ({
   coordinator: storePlaceXdr,
   atMs: xdr.uhyperNumber,
   isContradicted: xdr.bool,
 }))
 
 /** What a participant heard. Whatever else comes for this transaction comes late. */
-export interface Decided {
+export interface DecisionRecord {
   readonly id: TxnId
   readonly isCommitted: boolean
-  readonly byHand: ByHand | null
+  readonly byHand: HeuristicDecision | null
 }
-export const decidedXdr: XdrCodec<Decided> = xdr.struct(() => ({
+export const decisionRecordXdr: XdrCodec<DecisionRecord> = xdr.struct(() => ({
   id: txnIdXdr,
   isCommitted: xdr.bool,
-  byHand: xdr.optional(byHandXdr),
+  byHand: xdr.optional(heuristicDecisionXdr),
 }))
 
 /** The protocol of a commit among several stores that tolerates a dead store. */
@@ -692,7 +692,7 @@ export const PartKind = {
   ORDERS: 7,
   SETTLED: 8,
   MEMBERS: 9,
-  SAVED_PEOPLE: 10,
+  SAVED_AUTH: 10,
   SAVED_PREDECESSORS: 11,
   SAVED_DISPLACED: 13,
   SAVED_SAVEPOINTS: 14,
@@ -787,7 +787,7 @@ export const savedOrderXdr: XdrCodec<SavedOrder> = xdr.struct(() => ({
 /**
  * What a snapshot is made of: the head first, then leases, then every value since the last compaction, by key.
  * - MEMBERS: of a log that several have: see raft.x
- * - SAVED_PEOPLE: only if a user or role was ever added
+ * - SAVED_AUTH: only if a user or role was ever added
  * - SAVED_PREDECESSORS: only if there are any
  */
 export type SavedPart =
@@ -796,14 +796,14 @@ export type SavedPart =
   | { readonly kind: typeof PartKind.VALUES; readonly values: readonly KeyValue[] }
   | { readonly kind: typeof PartKind.SAVED_PREPARED; readonly prepared: readonly Prepare[] }
   | { readonly kind: typeof PartKind.SAVED_COMMITTED; readonly committed: readonly Commit[] }
-  | { readonly kind: typeof PartKind.SAVED_DECIDED; readonly decided: readonly Decided[] }
+  | { readonly kind: typeof PartKind.SAVED_DECIDED; readonly decided: readonly DecisionRecord[] }
   | { readonly kind: typeof PartKind.SAVED_SITES; readonly sites: readonly SiteState[] }
   | { readonly kind: typeof PartKind.ORDERS; readonly orders: readonly SavedOrder[] }
   | { readonly kind: typeof PartKind.SAVED_DISPLACED; readonly displaced: readonly DisplacedEntry[] }
   | { readonly kind: typeof PartKind.SAVED_SAVEPOINTS; readonly savepoints: readonly SavepointOutcome[] }
   | { readonly kind: typeof PartKind.SETTLED; readonly settled: readonly SavedSettled[] }
   | { readonly kind: typeof PartKind.MEMBERS; readonly members: Uint8Array }
-  | { readonly kind: typeof PartKind.SAVED_PEOPLE; readonly people: SavedPeople }
+  | { readonly kind: typeof PartKind.SAVED_AUTH; readonly auth: SavedAuth }
   | { readonly kind: typeof PartKind.SAVED_PREDECESSORS; readonly predecessors: StoreIds }
 export const savedPartXdr: XdrCodec<SavedPart> = xdr.union('kind', partKindXdr, () => ({
   [PartKind.HEAD]: { head: savedHeadXdr },
@@ -811,14 +811,14 @@ export const savedPartXdr: XdrCodec<SavedPart> = xdr.union('kind', partKindXdr, 
   [PartKind.VALUES]: { values: xdr.array(keyValueXdr) },
   [PartKind.SAVED_PREPARED]: { prepared: xdr.array(prepareXdr) },
   [PartKind.SAVED_COMMITTED]: { committed: xdr.array(commitXdr) },
-  [PartKind.SAVED_DECIDED]: { decided: xdr.array(decidedXdr) },
+  [PartKind.SAVED_DECIDED]: { decided: xdr.array(decisionRecordXdr) },
   [PartKind.SAVED_SITES]: { sites: xdr.array(siteStateXdr) },
   [PartKind.ORDERS]: { orders: xdr.array(savedOrderXdr) },
   [PartKind.SAVED_DISPLACED]: { displaced: xdr.array(displacedEntryXdr) },
   [PartKind.SAVED_SAVEPOINTS]: { savepoints: xdr.array(savepointOutcomeXdr) },
   [PartKind.SETTLED]: { settled: xdr.array(savedSettledXdr) },
   [PartKind.MEMBERS]: { members: xdr.opaque(65536) },
-  [PartKind.SAVED_PEOPLE]: { people: savedPeopleXdr },
+  [PartKind.SAVED_AUTH]: { auth: savedAuthXdr },
   [PartKind.SAVED_PREDECESSORS]: { predecessors: storeIdsXdr },
 }))
 
@@ -836,11 +836,11 @@ export const txnReplyXdr: XdrCodec<TxnReply> = xdr.union('isDone', xdr.bool, () 
 }))
 
 /** A command of several changes, as the log has it. */
-export type ChangesAtOnce = Uint8Array
-export const changesAtOnceXdr: XdrCodec<ChangesAtOnce> = xdr.opaque()
+export type EncodedBatch = Uint8Array
+export const encodedBatchXdr: XdrCodec<EncodedBatch> = xdr.opaque()
 
-export type RepliesAtOnce = readonly TxnReply[]
-export const repliesAtOnceXdr: XdrCodec<RepliesAtOnce> = xdr.array(txnReplyXdr, 1024)
+export type BatchReplies = readonly TxnReply[]
+export const batchRepliesXdr: XdrCodec<BatchReplies> = xdr.array(txnReplyXdr, 1024)
 
 /** A request for an unnamed lease. */
 export interface GrantRequest {
@@ -861,16 +861,16 @@ export const grantReplyXdr: XdrCodec<GrantReply> = xdr.union('isGranted', xdr.bo
 }))
 
 /** For interfaces that know leases by their number alone: whoever says it holds the lease. */
-export interface LeaseQuestion {
+export interface LeaseRequest {
   readonly lease: bigint
   readonly renews: boolean
 }
-export const leaseQuestionXdr: XdrCodec<LeaseQuestion> = xdr.struct(() => ({
+export const leaseRequestXdr: XdrCodec<LeaseRequest> = xdr.struct(() => ({
   lease: xdr.hyper,
   renews: xdr.bool,
 }))
 
-export interface LeaseSeen {
+export interface LeaseReply {
   readonly refusal: Refusal
   /** 0: it has ended */
   readonly ttlMs: number
@@ -879,7 +879,7 @@ export interface LeaseSeen {
   /** of the store then */
   readonly revision: bigint
 }
-export const leaseSeenXdr: XdrCodec<LeaseSeen> = xdr.struct(() => ({
+export const leaseReplyXdr: XdrCodec<LeaseReply> = xdr.struct(() => ({
   refusal: refusalXdr,
   ttlMs: xdr.uhyperNumber,
   leftMs: xdr.uhyperNumber,
@@ -957,7 +957,7 @@ export const Outcome = {
   /** another store is asked, which knows nothing */
   MOVED: 3,
   /** another member of that store knows */
-  ELSEWHERE: -1,
+  OTHER_MEMBER: -1,
 } as const
 export type Outcome = (typeof Outcome)[keyof typeof Outcome]
 export const outcomeXdr: XdrCodec<Outcome> = xdr.enum(Outcome)
@@ -1022,13 +1022,13 @@ export const OpenStage = {
   /** a person decided, and the coordinator otherwise */
   CONTRADICTED: 2,
   /** this store decided to commit, and some participant has not heard it */
-  TELLING: 3,
+  NOTIFYING: 3,
 } as const
 export type OpenStage = (typeof OpenStage)[keyof typeof OpenStage]
 export const openStageXdr: XdrCodec<OpenStage> = xdr.enum(OpenStage)
 
-export type KeyTold = string
-export const keyToldXdr: XdrCodec<KeyTold> = xdr.latin1(200)
+export type KeyPreview = string
+export const keyPreviewXdr: XdrCodec<KeyPreview> = xdr.latin1(200)
 
 /** For people: a transaction that is not over. */
 export interface OpenTxn {
@@ -1038,7 +1038,7 @@ export interface OpenTxn {
   readonly isCommitted: boolean
   readonly coordinator: StorePlace
   readonly ageMs: number
-  readonly keys: readonly KeyTold[]
+  readonly keys: readonly KeyPreview[]
   readonly keyCount: number
   readonly evidence: string
 }
@@ -1048,7 +1048,7 @@ export const openTxnXdr: XdrCodec<OpenTxn> = xdr.struct(() => ({
   isCommitted: xdr.bool,
   coordinator: storePlaceXdr,
   ageMs: xdr.uhyperNumber,
-  keys: xdr.array(keyToldXdr, 16),
+  keys: xdr.array(keyPreviewXdr, 16),
   keyCount: xdr.uint,
   evidence: xdr.string(1000),
 }))
@@ -1080,12 +1080,12 @@ export const togetherXdr: XdrCodec<Together> = xdr.struct(() => ({
 export type Introduction = readonly StorePlace[]
 export const introductionXdr: XdrCodec<Introduction> = xdr.array(storePlaceXdr, 4160)
 
-export interface Introduced {
+export interface IntroductionReply {
   readonly refusal: Refusal
   /** of the last decision that the store has recorded; zeros for none */
   readonly latest: TxnId
 }
-export const introducedXdr: XdrCodec<Introduced> = xdr.struct(() => ({
+export const introductionReplyXdr: XdrCodec<IntroductionReply> = xdr.struct(() => ({
   refusal: refusalXdr,
   latest: txnIdXdr,
 }))
@@ -1119,28 +1119,28 @@ export const conclusionRequestXdr: XdrCodec<ConclusionRequest> = xdr.struct(() =
 }))
 
 /** For people: a lease that has keys. */
-export interface LeaseTold {
+export interface LeaseSummary {
   readonly lease: bigint
   readonly ttlMs: number
   /** until it ends, if nobody renews it */
   readonly leftMs: number
-  readonly keys: readonly KeyTold[]
+  readonly keys: readonly KeyPreview[]
   readonly keyCount: number
 }
-export const leaseToldXdr: XdrCodec<LeaseTold> = xdr.struct(() => ({
+export const leaseSummaryXdr: XdrCodec<LeaseSummary> = xdr.struct(() => ({
   lease: xdr.hyper,
   ttlMs: xdr.uhyperNumber,
   leftMs: xdr.uhyperNumber,
-  keys: xdr.array(keyToldXdr, 16),
+  keys: xdr.array(keyPreviewXdr, 16),
   keyCount: xdr.uint,
 }))
 
-export interface LeasesTold {
-  readonly leases: readonly LeaseTold[]
+export interface LeasesReply {
+  readonly leases: readonly LeaseSummary[]
   readonly others: number
 }
-export const leasesToldXdr: XdrCodec<LeasesTold> = xdr.struct(() => ({
-  leases: xdr.array(leaseToldXdr, 1000),
+export const leasesReplyXdr: XdrCodec<LeasesReply> = xdr.struct(() => ({
+  leases: xdr.array(leaseSummaryXdr, 1000),
   others: xdr.uint,
 }))
 
@@ -1163,16 +1163,16 @@ export const storeStatusXdr: XdrCodec<StoreStatus> = xdr.struct(() => ({
 }))
 
 /** Who answers its clients; none while they elect one, or in one that waits to be founded. */
-export interface LeaderTold {
+export interface LeaderReply {
   readonly address: string
   readonly port: number
 }
-export const leaderToldXdr: XdrCodec<LeaderTold> = xdr.struct(() => ({
+export const leaderReplyXdr: XdrCodec<LeaderReply> = xdr.struct(() => ({
   address: xdr.string(64),
   port: xdr.uint,
 }))
 
-export interface MemberTold {
+export interface MemberInfo {
   readonly id: bigint
   readonly name: string
   readonly address: string
@@ -1184,7 +1184,7 @@ export interface MemberTold {
   /** it does not answer the leader */
   readonly silent: boolean
 }
-export const memberToldXdr: XdrCodec<MemberTold> = xdr.struct(() => ({
+export const memberInfoXdr: XdrCodec<MemberInfo> = xdr.struct(() => ({
   id: xdr.hyper,
   name: xdr.string(63),
   address: xdr.string(64),
@@ -1204,7 +1204,7 @@ export const MemberStage = {
 export type MemberStage = (typeof MemberStage)[keyof typeof MemberStage]
 export const memberStageXdr: XdrCodec<MemberStage> = xdr.enum(MemberStage)
 
-export interface MembersTold {
+export interface MembersReply {
   readonly cluster: bigint
   readonly self: bigint
   readonly name: string
@@ -1213,13 +1213,13 @@ export interface MembersTold {
   readonly port: number
   readonly stage: MemberStage
   readonly term: number
-  readonly members: readonly MemberTold[]
+  readonly members: readonly MemberInfo[]
   /** where their quorum device is; empty for none */
   readonly witness: string
   /** it does not answer the leader */
   readonly witnessSilent: boolean
 }
-export const membersToldXdr: XdrCodec<MembersTold> = xdr.struct(() => ({
+export const membersReplyXdr: XdrCodec<MembersReply> = xdr.struct(() => ({
   cluster: xdr.hyper,
   self: xdr.hyper,
   name: xdr.string(63),
@@ -1227,32 +1227,32 @@ export const membersToldXdr: XdrCodec<MembersTold> = xdr.struct(() => ({
   port: xdr.uint,
   stage: memberStageXdr,
   term: xdr.uhyperNumber,
-  members: xdr.array(memberToldXdr, 64),
+  members: xdr.array(memberInfoXdr, 64),
   witness: xdr.string(255),
   witnessSilent: xdr.bool,
 }))
 
-export const MemberWish = {
+export const MemberAction = {
   ADD_MEMBER: 0,
   REMOVE_MEMBER: 1,
-  LEAD_NEXT: 2,
+  TRANSFER_LEADERSHIP: 2,
   /** the place of a quorum device, as its address; empty for none */
   SET_WITNESS: 3,
 } as const
-export type MemberWish = (typeof MemberWish)[keyof typeof MemberWish]
-export const memberWishXdr: XdrCodec<MemberWish> = xdr.enum(MemberWish)
+export type MemberAction = (typeof MemberAction)[keyof typeof MemberAction]
+export const memberActionXdr: XdrCodec<MemberAction> = xdr.enum(MemberAction)
 
 /**
  * To remove a member or let it lead, `name` is its ID in hexadecimal, or a name or address that fits no other member.
  */
 export interface MemberRequest {
-  readonly wish: MemberWish
+  readonly wish: MemberAction
   readonly name: string
   readonly address: string
   readonly port: number
 }
 export const memberRequestXdr: XdrCodec<MemberRequest> = xdr.struct(() => ({
-  wish: memberWishXdr,
+  wish: memberActionXdr,
   name: xdr.string(63),
   address: xdr.string(255),
   port: xdr.uint,
@@ -1322,23 +1322,23 @@ export const storeV1Procedures = rpcProcedures(544239105, 1, {
   decide: [11, 'STORE_DECIDE', decideXdr, refusalXdr, 'idempotent'],
   outcome: [12, 'STORE_OUTCOME', outcomeRequestXdr, outcomeXdr, 'idempotent'],
   openTxns: [13, 'STORE_OPEN_TXNS', xdr.void, openTxnsXdr, 'idempotent'],
-  leases: [14, 'STORE_LEASES', xdr.void, leasesToldXdr, 'idempotent'],
+  leases: [14, 'STORE_LEASES', xdr.void, leasesReplyXdr, 'idempotent'],
   revoke: [15, 'STORE_REVOKE', xdr.hyper, refusalXdr],
   site: [16, 'STORE_SITE', siteMessageXdr, refusalXdr, 'idempotent'],
   among: [17, 'STORE_AMONG', amongXdr, refusalXdr],
-  leader: [18, 'STORE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
-  members: [19, 'STORE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
+  leader: [18, 'STORE_LEADER', xdr.void, leaderReplyXdr, 'idempotent'],
+  members: [19, 'STORE_MEMBERS', xdr.void, membersReplyXdr, 'idempotent'],
   found: [20, 'STORE_FOUND', xdr.void, refusalXdr],
   changeMembers: [21, 'STORE_CHANGE_MEMBERS', memberRequestXdr, refusalXdr],
-  changeAll: [22, 'STORE_CHANGE_ALL', changesAtOnceXdr, repliesAtOnceXdr],
-  lease: [23, 'STORE_LEASE', leaseQuestionXdr, leaseSeenXdr, 'idempotent'],
+  changeAll: [22, 'STORE_CHANGE_ALL', encodedBatchXdr, batchRepliesXdr],
+  lease: [23, 'STORE_LEASE', leaseRequestXdr, leaseReplyXdr, 'idempotent'],
   grantAs: [24, 'STORE_GRANT_AS', grantXdr, grantReplyXdr, 'idempotent'],
   jump: [25, 'STORE_JUMP', xdr.hyper, refusalXdr],
   people: [26, 'STORE_PEOPLE', xdr.hyper, peopleSeenXdr, 'idempotent'],
-  changePeople: [27, 'STORE_CHANGE_PEOPLE', peopleCommandXdr, refusalXdr],
+  changePeople: [27, 'STORE_CHANGE_PEOPLE', authCommandXdr, refusalXdr],
   predecessors: [28, 'STORE_PREDECESSORS', xdr.void, storeIdsXdr, 'idempotent'],
   succeed: [29, 'STORE_SUCCEED', storeIdsXdr, refusalXdr, 'idempotent'],
-  introduce: [30, 'STORE_INTRODUCE', introductionXdr, introducedXdr, 'idempotent'],
+  introduce: [30, 'STORE_INTRODUCE', introductionXdr, introductionReplyXdr, 'idempotent'],
   joint: [31, 'STORE_JOINT', jointXdr, refusalXdr],
   conclude: [32, 'STORE_CONCLUDE', conclusionRequestXdr, outcomeXdr, 'idempotent'],
   savepoints: [33, 'STORE_SAVEPOINTS', undoCountsXdr, savepointsSeenXdr, 'idempotent'],
@@ -1365,34 +1365,34 @@ export interface StoreV1Client {
   /** of what that store coordinates, or has heard */
   outcome(argument: OutcomeRequest, options?: RpcCallOptions): Promise<Outcome>
   openTxns(options?: RpcCallOptions): Promise<OpenTxns>
-  leases(options?: RpcCallOptions): Promise<LeasesTold>
+  leases(options?: RpcCallOptions): Promise<LeasesReply>
   /** ends a lease whose holder has not finished */
   revoke(argument: bigint, options?: RpcCallOptions): Promise<Refusal>
   /** empty: heard, and kept */
   site(argument: SiteMessage, options?: RpcCallOptions): Promise<Refusal>
   /** empty: committed */
   among(argument: Among, options?: RpcCallOptions): Promise<Refusal>
-  leader(options?: RpcCallOptions): Promise<LeaderTold>
-  members(options?: RpcCallOptions): Promise<MembersTold>
+  leader(options?: RpcCallOptions): Promise<LeaderReply>
+  members(options?: RpcCallOptions): Promise<MembersReply>
   /** begins a new store, which has this member alone */
   found(options?: RpcCallOptions): Promise<Refusal>
   /** asks the leader */
   changeMembers(argument: MemberRequest, options?: RpcCallOptions): Promise<Refusal>
   /** each by itself; "locked" without a pause */
-  changeAll(argument: ChangesAtOnce, options?: RpcCallOptions): Promise<RepliesAtOnce>
-  lease(argument: LeaseQuestion, options?: RpcCallOptions): Promise<LeaseSeen>
+  changeAll(argument: EncodedBatch, options?: RpcCallOptions): Promise<BatchReplies>
+  lease(argument: LeaseRequest, options?: RpcCallOptions): Promise<LeaseReply>
   /** its client chose the number, and the cookie by which a copy is known */
   grantAs(argument: Grant, options?: RpcCallOptions): Promise<GrantReply>
   /** goes on at this revision, as after a backup was loaded */
   jump(argument: bigint, options?: RpcCallOptions): Promise<Refusal>
   /** takes the revision that the caller has; -1 for none */
   people(argument: bigint, options?: RpcCallOptions): Promise<PeopleSeen>
-  changePeople(argument: PeopleCommand, options?: RpcCallOptions): Promise<Refusal>
+  changePeople(argument: AuthCommand, options?: RpcCallOptions): Promise<Refusal>
   /** any member answers, as far as it has applied the log */
   predecessors(options?: RpcCallOptions): Promise<StoreIds>
   /** replaces the predecessors */
   succeed(argument: StoreIds, options?: RpcCallOptions): Promise<Refusal>
-  introduce(argument: Introduction, options?: RpcCallOptions): Promise<Introduced>
+  introduce(argument: Introduction, options?: RpcCallOptions): Promise<IntroductionReply>
   /** empty: committed */
   joint(argument: Joint, options?: RpcCallOptions): Promise<Refusal>
   /** aborts a transaction that has not arrived */
@@ -1422,34 +1422,34 @@ export interface StoreV1Service {
   /** of what that store coordinates, or has heard */
   outcome(argument: OutcomeRequest, context: RpcContext): Awaitable<Outcome>
   openTxns(context: RpcContext): Awaitable<OpenTxns>
-  leases(context: RpcContext): Awaitable<LeasesTold>
+  leases(context: RpcContext): Awaitable<LeasesReply>
   /** ends a lease whose holder has not finished */
   revoke(argument: bigint, context: RpcContext): Awaitable<Refusal>
   /** empty: heard, and kept */
   site(argument: SiteMessage, context: RpcContext): Awaitable<Refusal>
   /** empty: committed */
   among(argument: Among, context: RpcContext): Awaitable<Refusal>
-  leader(context: RpcContext): Awaitable<LeaderTold>
-  members(context: RpcContext): Awaitable<MembersTold>
+  leader(context: RpcContext): Awaitable<LeaderReply>
+  members(context: RpcContext): Awaitable<MembersReply>
   /** begins a new store, which has this member alone */
   found(context: RpcContext): Awaitable<Refusal>
   /** asks the leader */
   changeMembers(argument: MemberRequest, context: RpcContext): Awaitable<Refusal>
   /** each by itself; "locked" without a pause */
-  changeAll(argument: ChangesAtOnce, context: RpcContext): Awaitable<RepliesAtOnce>
-  lease(argument: LeaseQuestion, context: RpcContext): Awaitable<LeaseSeen>
+  changeAll(argument: EncodedBatch, context: RpcContext): Awaitable<BatchReplies>
+  lease(argument: LeaseRequest, context: RpcContext): Awaitable<LeaseReply>
   /** its client chose the number, and the cookie by which a copy is known */
   grantAs(argument: Grant, context: RpcContext): Awaitable<GrantReply>
   /** goes on at this revision, as after a backup was loaded */
   jump(argument: bigint, context: RpcContext): Awaitable<Refusal>
   /** takes the revision that the caller has; -1 for none */
   people(argument: bigint, context: RpcContext): Awaitable<PeopleSeen>
-  changePeople(argument: PeopleCommand, context: RpcContext): Awaitable<Refusal>
+  changePeople(argument: AuthCommand, context: RpcContext): Awaitable<Refusal>
   /** any member answers, as far as it has applied the log */
   predecessors(context: RpcContext): Awaitable<StoreIds>
   /** replaces the predecessors */
   succeed(argument: StoreIds, context: RpcContext): Awaitable<Refusal>
-  introduce(argument: Introduction, context: RpcContext): Awaitable<Introduced>
+  introduce(argument: Introduction, context: RpcContext): Awaitable<IntroductionReply>
   /** empty: committed */
   joint(argument: Joint, context: RpcContext): Awaitable<Refusal>
   /** aborts a transaction that has not arrived */

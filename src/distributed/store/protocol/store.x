@@ -148,42 +148,42 @@ struct grant {
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 const TOKEN_KEY_BYTES = 32;
-typedef string people_name<256>;
+typedef string auth_name<256>;
 
 /** scrypt (RFC 7914) with N = 2^cost, r = 8, p = 1. */
 struct password_hash { unsigned cost; opaque salt[SALT_BYTES]; opaque hash[HASH_BYTES]; };
 /** A user without a password is identified only by a certificate. */
-struct user_record { people_name name; password_hash *password; people_name roles<>; };
+struct user_record { auth_name name; password_hash *password; auth_name roles<>; };
 struct key_permission { key key; key end; bool reads; bool writes; };
-struct role_record { people_name name; key_permission permissions<>; };
+struct role_record { auth_name name; key_permission permissions<>; };
 struct people_records { bool is_enforced; user_record users<>; role_record roles<>; };
 
-struct new_password { people_name user; password_hash *password; };
-struct role_of_user { people_name user; people_name role; };
-struct permission_of_role { people_name role; key_permission permission; };
+struct new_password { auth_name user; password_hash *password; };
+struct role_of_user { auth_name user; auth_name role; };
+struct permission_of_role { auth_name role; key_permission permission; };
 
-enum people_change_kind {
+enum auth_change_kind {
   ENFORCE = 0, ADD_USER = 1, REMOVE_USER = 2, SET_PASSWORD = 3, GRANT_ROLE = 4, REVOKE_ROLE = 5, ADD_ROLE = 6,
-  REMOVE_ROLE = 7, PERMIT = 8, REPLACE_PEOPLE = 9
+  REMOVE_ROLE = 7, PERMIT = 8, REPLACE_RECORDS = 9
 };
-union people_change switch (people_change_kind kind) {
+union auth_change switch (auth_change_kind kind) {
 case ENFORCE: bool is_enforced;
 case ADD_USER: user_record user;
-case REMOVE_USER: people_name removed_user;
+case REMOVE_USER: auth_name removed_user;
 case SET_PASSWORD: new_password new_password;
 case GRANT_ROLE: role_of_user granted;
 case REVOKE_ROLE: role_of_user revoked;
-case ADD_ROLE: people_name added_role;
-case REMOVE_ROLE: people_name removed_role;
+case ADD_ROLE: auth_name added_role;
+case REMOVE_ROLE: auth_name removed_role;
 case PERMIT: permission_of_role permitted;    /* a permission that allows nothing removes the one for its range */
-case REPLACE_PEOPLE: people_records records;
+case REPLACE_RECORDS: people_records records;
 };
-struct people_command {
+struct auth_command {
   hyper id;                                   /* random: a command that is sent again takes effect once */
-  people_change change;
+  auth_change change;
   opaque token_key[TOKEN_KEY_BYTES];          /* random: signs tokens, if this command begins to enforce permissions */
 };
-struct saved_people {
+struct saved_auth {
   people_records records;
   hyper revision;                             /* number of changes */
   opaque token_key<TOKEN_KEY_BYTES>;
@@ -198,7 +198,7 @@ enum command_kind {
   CHANGE = 0, GRANT = 1, REVOKE = 2, COMPACT = 3, FINISH = 4, PREPARE = 5, DECIDE = 6, COMMIT = 7, FORGET = 8, FOUND = 9,
   SITE = 10, SEVERAL = 11, JUMP = 12, PEOPLE = 13, SUCCEED = 14
 };
-const AT_ONCE = 1024;
+const BATCH_CHANGES = 1024;
 
 /** What a store's log holds. It is never changed, only extended. */
 union command switch (command_kind kind) {
@@ -213,9 +213,9 @@ case COMMIT: commit commit;
 case FORGET: txn_id forgotten;                /* all participants have heard of a commit */
 case FOUND: hyper cluster;                    /* who this store is, wherever it moves */
 case SITE: site_state site;
-case SEVERAL: change several<AT_ONCE>;        /* each by itself: what one is refused for does not concern the others */
+case SEVERAL: change several<BATCH_CHANGES>;  /* each by itself: what one is refused for does not concern the others */
 case JUMP: hyper jumped;                      /* the revision from here on, if it is later; all before it is compacted */
-case PEOPLE: people_command people;
+case PEOPLE: auth_command people;
 case SUCCEED: store_ids predecessors;         /* replaces the list */
 };
 
@@ -257,9 +257,9 @@ struct commit {
 };
 
 /** A person decided, and the coordinator has not said the same. */
-struct by_hand { store_place coordinator; unsigned hyper at_ms; /* @number */ bool is_contradicted; };
+struct heuristic_decision { store_place coordinator; unsigned hyper at_ms; /* @number */ bool is_contradicted; };
 /** What a participant heard. Whatever else comes for this transaction comes late. */
-struct decided { txn_id id; bool is_committed; by_hand *by_hand; };
+struct decision_record { txn_id id; bool is_committed; heuristic_decision *by_hand; };
 
 /* Transactions that the stores decide among themselves: see e3pc.ts and three-phase.ts. */
 
@@ -288,7 +288,7 @@ struct change {
 };
 
 enum part_kind { HEAD = 0, LEASES = 1, VALUES = 2, SAVED_PREPARED = 3, SAVED_COMMITTED = 4, SAVED_DECIDED = 5,
-  SAVED_SITES = 6, ORDERS = 7, SETTLED = 8, MEMBERS = 9, SAVED_PEOPLE = 10, SAVED_PREDECESSORS = 11,
+  SAVED_SITES = 6, ORDERS = 7, SETTLED = 8, MEMBERS = 9, SAVED_AUTH = 10, SAVED_PREDECESSORS = 11,
   SAVED_DISPLACED = 13, SAVED_SAVEPOINTS = 14
 };
 struct saved_head { hyper cluster; hyper revision; hyper compacted; };
@@ -324,14 +324,14 @@ case LEASES: saved_lease leases<>;
 case VALUES: key_value values<>;
 case SAVED_PREPARED: prepare prepared<>;
 case SAVED_COMMITTED: commit committed<>;
-case SAVED_DECIDED: decided decided<>;
+case SAVED_DECIDED: decision_record decided<>;
 case SAVED_SITES: site_state sites<>;
 case ORDERS: saved_order orders<>;
 case SAVED_DISPLACED: displaced_entry displaced<>;
 case SAVED_SAVEPOINTS: savepoint_outcome savepoints<>;
 case SETTLED: saved_settled settled<>;
 case MEMBERS: opaque members<65536>;          /* of a log that several have: see raft.x */
-case SAVED_PEOPLE: saved_people people;       /* only if a user or role was ever added */
+case SAVED_AUTH: saved_auth auth;             /* only if a user or role was ever added */
 case SAVED_PREDECESSORS: store_ids predecessors;                          /* only if there are any */
 };
 
@@ -346,8 +346,8 @@ case FALSE: refusal refusal;
 };
 
 /** A command of several changes, as the log has it. */
-typedef opaque changes_at_once<>;
-typedef txn_reply replies_at_once<AT_ONCE>;
+typedef opaque encoded_batch<>;
+typedef txn_reply batch_replies<BATCH_CHANGES>;
 
 /** A request for an unnamed lease. */
 struct grant_request {
@@ -360,8 +360,8 @@ case FALSE: refusal refusal;
 };
 
 /** For interfaces that know leases by their number alone: whoever says it holds the lease. */
-struct lease_question { hyper lease; bool renews; };
-struct lease_seen {
+struct lease_request { hyper lease; bool renews; };
+struct lease_reply {
   refusal refusal;
   unsigned hyper ttl_ms;                      /* @number 0: it has ended */
   unsigned hyper left_ms;                     /* @number until it ends, if nobody renews it */
@@ -399,7 +399,7 @@ case FALSE: refusal refusal;
 enum outcome {
   UNDECIDED = 0, COMMITTED = 1, ABORTED = 2,
   MOVED = 3,                                  /* another store is asked, which knows nothing */
-  ELSEWHERE = -1                              /* another member of that store knows */
+  OTHER_MEMBER = -1                           /* another member of that store knows */
 };
 struct outcome_request { txn_id id; hyper coordinator; };
 
@@ -421,16 +421,16 @@ struct site_message {
 };
 struct among { commit_protocol protocol; part parts<SITES>; };
 
-const OPEN_TOLD = 1000;
-const KEYS_TOLD = 16;
-const KEY_TOLD_BYTES = 200;
+const LISTED_TXNS = 1000;
+const LISTED_KEYS = 16;
+const KEY_PREVIEW_BYTES = 200;
 enum open_stage {
   IN_DOUBT = 0,                               /* this store said yes, and does not know the decision */
   DECIDED_BY_HAND = 1,                        /* a person decided, and the coordinator was not heard yet */
   CONTRADICTED = 2,                           /* a person decided, and the coordinator otherwise */
-  TELLING = 3                                 /* this store decided to commit, and some participant has not heard it */
+  NOTIFYING = 3                               /* this store decided to commit, and some participant has not heard it */
 };
-typedef string key_told<KEY_TOLD_BYTES>;      /* @latin1 */
+typedef string key_preview<KEY_PREVIEW_BYTES>; /* @latin1 */
 /** For people: a transaction that is not over. */
 struct open_txn {
   txn_id id;
@@ -438,11 +438,11 @@ struct open_txn {
   bool is_committed;                          /* false while nobody knows */
   store_place coordinator;
   unsigned hyper age_ms;                      /* @number */
-  key_told keys<KEYS_TOLD>;
+  key_preview keys<LISTED_KEYS>;
   unsigned key_count;
   string evidence<1000>;
 };
-typedef open_txn open_txns<OPEN_TOLD>;
+typedef open_txn open_txns<LISTED_TXNS>;
 
 struct part { store_place store; change change; };
 struct together {
@@ -453,7 +453,7 @@ struct together {
 
 /** Addresses of the members of any stores. The cluster 0 stands for the store that answers at that address. */
 typedef store_place introduction<4160>;
-struct introduced {
+struct introduction_reply {
   refusal refusal;
   txn_id latest;                              /* of the last decision that the store has recorded; zeros for none */
 };
@@ -470,15 +470,15 @@ struct conclusion_request {
 };
 
 /** For people: a lease that has keys. */
-struct lease_told {
+struct lease_summary {
   hyper lease;
   unsigned hyper ttl_ms;                      /* @number */
   unsigned hyper left_ms;                     /* @number until it ends, if nobody renews it */
-  key_told keys<KEYS_TOLD>;
+  key_preview keys<LISTED_KEYS>;
   unsigned key_count;
 };
-const LEASES_TOLD = 1000;
-struct leases_told { lease_told leases<LEASES_TOLD>; unsigned others; };
+const LISTED_LEASES = 1000;
+struct leases_reply { lease_summary leases<LISTED_LEASES>; unsigned others; };
 
 /** Of a member that does not lead: its name alone. */
 struct store_status { hyper cluster; string name<255>; hyper revision; hyper compacted; hyper keys; hyper leases; };
@@ -486,8 +486,8 @@ struct store_status { hyper cluster; string name<255>; hyper revision; hyper com
 /* Of a store that several nodes have. */
 
 /** Who answers its clients; none while they elect one, or in one that waits to be founded. */
-struct leader_told { string address<64>; unsigned port; };
-struct member_told {
+struct leader_reply { string address<64>; unsigned port; };
+struct member_info {
   hyper id;
   string name<63>;
   string address<64>;
@@ -498,7 +498,7 @@ struct member_told {
   bool silent;                                /* it does not answer the leader */
 };
 enum member_stage { ALONE = 0, WAITING = 1, FOLLOWING = 2, LEADING = 3 };
-struct members_told {
+struct members_reply {
   hyper cluster;
   hyper self;
   string name<63>;
@@ -506,18 +506,18 @@ struct members_told {
   unsigned port;
   member_stage stage;
   unsigned hyper term;                        /* @number */
-  member_told members<64>;
+  member_info members<64>;
   string witness<255>;                        /* where their quorum device is; empty for none */
   bool witness_silent;                        /* it does not answer the leader */
 };
-enum member_wish {
-  ADD_MEMBER = 0, REMOVE_MEMBER = 1, LEAD_NEXT = 2,
+enum member_action {
+  ADD_MEMBER = 0, REMOVE_MEMBER = 1, TRANSFER_LEADERSHIP = 2,
   SET_WITNESS = 3                             /* the place of a quorum device, as its address; empty for none */
 };
 /**
  * To remove a member or let it lead, `name` is its ID in hexadecimal, or a name or address that fits no other member.
  */
-struct member_request { member_wish wish; string name<63>; string address<255>; unsigned port; };
+struct member_request { member_action wish; string name<63>; string address<255>; unsigned port; };
 
 /** The records are left out if the caller has this revision already. */
 struct people_seen { refusal refusal; hyper revision; people_records *records; };
@@ -548,23 +548,23 @@ program STORE {
     refusal STORE_DECIDE(decide) = 11;        /* @idempotent */
     outcome STORE_OUTCOME(outcome_request) = 12;                          /* @idempotent of what that store coordinates, or has heard */
     open_txns STORE_OPEN_TXNS(void) = 13;     /* @idempotent */
-    leases_told STORE_LEASES(void) = 14;      /* @idempotent */
+    leases_reply STORE_LEASES(void) = 14;     /* @idempotent */
     refusal STORE_REVOKE(hyper) = 15;         /* ends a lease whose holder has not finished */
     refusal STORE_SITE(site_message) = 16;    /* @idempotent empty: heard, and kept */
     refusal STORE_AMONG(among) = 17;          /* empty: committed */
-    leader_told STORE_LEADER(void) = 18;      /* @idempotent */
-    members_told STORE_MEMBERS(void) = 19;    /* @idempotent */
+    leader_reply STORE_LEADER(void) = 18;     /* @idempotent */
+    members_reply STORE_MEMBERS(void) = 19;   /* @idempotent */
     refusal STORE_FOUND(void) = 20;           /* begins a new store, which has this member alone */
     refusal STORE_CHANGE_MEMBERS(member_request) = 21;                    /* asks the leader */
-    replies_at_once STORE_CHANGE_ALL(changes_at_once) = 22;               /* each by itself; "locked" without a pause */
-    lease_seen STORE_LEASE(lease_question) = 23;                          /* @idempotent */
+    batch_replies STORE_CHANGE_ALL(encoded_batch) = 22;                   /* each by itself; "locked" without a pause */
+    lease_reply STORE_LEASE(lease_request) = 23;                          /* @idempotent */
     grant_reply STORE_GRANT_AS(grant) = 24;   /* @idempotent its client chose the number, and the cookie by which a copy is known */
     refusal STORE_JUMP(hyper) = 25;           /* goes on at this revision, as after a backup was loaded */
     people_seen STORE_PEOPLE(hyper) = 26;     /* @idempotent takes the revision that the caller has; -1 for none */
-    refusal STORE_CHANGE_PEOPLE(people_command) = 27;
+    refusal STORE_CHANGE_PEOPLE(auth_command) = 27;
     store_ids STORE_PREDECESSORS(void) = 28;  /* @idempotent any member answers, as far as it has applied the log */
     refusal STORE_SUCCEED(store_ids) = 29;    /* @idempotent replaces the predecessors */
-    introduced STORE_INTRODUCE(introduction) = 30;                        /* @idempotent */
+    introduction_reply STORE_INTRODUCE(introduction) = 30;                /* @idempotent */
     refusal STORE_JOINT(joint) = 31;          /* empty: committed */
     outcome STORE_CONCLUDE(conclusion_request) = 32;                      /* @idempotent aborts a transaction that has not arrived */
     savepoints_seen STORE_SAVEPOINTS(undo_counts) = 33;                   /* @idempotent */

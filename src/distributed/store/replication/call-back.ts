@@ -9,7 +9,7 @@ import type { RpcService } from '../../rpc/stub-types.ts'
 import { rpcProcedures, rpcService } from '../../rpc/stubs.ts'
 import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
-import type { LeaderTold } from '../protocol/store-types.ts'
+import type { LeaderReply } from '../protocol/store-types.ts'
 import { MEMBERS } from '../raft/raft-types.ts'
 import { randomId } from './random-id.ts'
 
@@ -39,7 +39,7 @@ const ASK_US = 500_000
 export interface CallBackOptions {
   /** Null while the log is closed. */
   own(): { readonly cluster: bigint; readonly self: bigint } | null
-  endpointOf(member: bigint): LeaderTold | undefined
+  endpointOf(member: bigint): LeaderReply | undefined
   /** Called with the address from which a member calls. */
   onFound(member: bigint, address: string): void
 }

@@ -1,11 +1,11 @@
 /** The procedures by which the members of any group are found and changed. Each RPC program of a group has them. */
 import type { RpcCaller, RpcCallOptions } from '../../rpc/stub-types.ts'
-import type { LeaderTold, MemberRequest, MembersTold } from '../protocol/store-types.ts'
+import type { LeaderReply, MemberRequest, MembersReply } from '../protocol/store-types.ts'
 
 /** A change answers with the empty string, or with the `told` of a `StoreRefusal`. */
 export interface GroupApi {
-  leader(options?: RpcCallOptions): Promise<LeaderTold>
-  members(options?: RpcCallOptions): Promise<MembersTold>
+  leader(options?: RpcCallOptions): Promise<LeaderReply>
+  members(options?: RpcCallOptions): Promise<MembersReply>
   /** Begins a new group, which has this member alone. */
   found(options?: RpcCallOptions): Promise<string>
   /** Only the leader accepts it. */

@@ -1,11 +1,11 @@
 /** The server's side of `GroupApi`. */
 import { refusalOr } from '../protocol/refusal.ts'
-import type { LeaderTold, MemberRequest, MembersTold } from '../protocol/store-types.ts'
+import type { LeaderReply, MemberRequest, MembersReply } from '../protocol/store-types.ts'
 import type { ReplicaMembership } from './membership.ts'
 
 export interface GroupService {
-  leader(): LeaderTold
-  members(): MembersTold | Promise<MembersTold>
+  leader(): LeaderReply
+  members(): MembersReply | Promise<MembersReply>
   found(): Promise<string>
   changeMembers(request: MemberRequest): Promise<string>
 }

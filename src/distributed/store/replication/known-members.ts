@@ -1,7 +1,7 @@
 /** The members whose calls a member admits. */
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import type { Clock } from '../../../stack/base/time.ts'
-import type { LeaderTold, MembersTold } from '../protocol/store-types.ts'
+import type { LeaderReply, MembersReply } from '../protocol/store-types.ts'
 import { MEMBERS } from '../raft/raft-types.ts'
 
 /** Least time between two rounds of questions, in µs. */
@@ -15,23 +15,23 @@ const HEARD_US = 60_000_000
  */
 export class KnownMembers {
   private readonly clock: Clock
-  private readonly ask: (member: LeaderTold) => Promise<MembersTold>
+  private readonly ask: (member: LeaderReply) => Promise<MembersReply>
   /** The last list of this member's own log, which also counts while that is being reopened. */
-  private own: MembersTold | null = null
-  private readonly heard = new Map<bigint, { readonly at: number; readonly report: MembersTold }>()
+  private own: MembersReply | null = null
+  private readonly heard = new Map<bigint, { readonly at: number; readonly report: MembersReply }>()
   /** The address from which each member last called. */
   private readonly senders = new BoundedMap<bigint, { readonly at: number; readonly address: string }>(
     2 * MEMBERS,
   )
   private askedAt = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Clock, ask: (member: LeaderTold) => Promise<MembersTold>) {
+  constructor(clock: Clock, ask: (member: LeaderReply) => Promise<MembersReply>) {
     this.clock = clock
     this.ask = ask
   }
 
   /** @param report - from this member's log; null while that is closed */
-  update(report: MembersTold | null): MembersTold | null {
+  update(report: MembersReply | null): MembersReply | null {
     return (this.own = report ?? this.own)
   }
 
@@ -53,7 +53,7 @@ export class KnownMembers {
   }
 
   /** A member's place in this member's log, or else in another's. */
-  endpointOf(member: bigint): LeaderTold | undefined {
+  endpointOf(member: bigint): LeaderReply | undefined {
     const lists = [this.own, ...[...this.heard.values()].map(({ report }) => report)]
     return lists.flatMap(report => report?.members ?? []).find(({ id }) => id === member)
   }
@@ -72,5 +72,5 @@ export class KnownMembers {
   }
 }
 
-const addressesIn = (report: MembersTold | null): string[] =>
+const addressesIn = (report: MembersReply | null): string[] =>
   report?.members.map(({ address }) => address) ?? []

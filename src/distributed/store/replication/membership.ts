@@ -9,11 +9,11 @@ import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { type RefusalReason, refuseUnreachable, StoreRefusal } from '../protocol/refusal.ts'
 import {
-  type LeaderTold,
+  type LeaderReply,
+  MemberAction,
   type MemberRequest,
   MemberStage,
-  type MembersTold,
-  MemberWish,
+  type MembersReply,
 } from '../protocol/store-types.ts'
 import type { MembersChange } from '../raft/core-types.ts'
 import { LeaderLost } from '../raft/leader-lost.ts'
@@ -28,7 +28,7 @@ import type { GroupKind } from './replicated-state.ts'
 const DEVICE_MS = 2_000
 const POLL_MS = 10
 
-export const NO_ENDPOINT: LeaderTold = { address: '', port: 0 }
+export const NO_ENDPOINT: LeaderReply = { address: '', port: 0 }
 
 const refuse = (reason: RefusalReason): never => {
   throw new StoreRefusal(reason)
@@ -65,7 +65,7 @@ export class ReplicaMembership {
     this.ended = ended
   }
 
-  leader(): LeaderTold {
+  leader(): LeaderReply {
     try {
       const { address, port } = this.replica().leader ?? NO_ENDPOINT
       return { address, port }
@@ -76,12 +76,12 @@ export class ReplicaMembership {
     }
   }
 
-  members(): MembersTold {
+  members(): MembersReply {
     return this.replica().describeMembers()
   }
 
   /** Asks another member. @throws StoreRefusal if it does not answer */
-  membersAt({ address, port }: LeaderTold): Promise<MembersTold> {
+  membersAt({ address, port }: LeaderReply): Promise<MembersReply> {
     return this.ask(address, port, rpc => this.kind.apiOf(rpc).members())
   }
 
@@ -106,13 +106,13 @@ export class ReplicaMembership {
     const replica = this.replica()
     if (!replica.state.isLeading) refuse(replica.isWaiting ? 'waiting' : 'not-leader')
     const { wish, name, address } = request
-    if (wish === MemberWish.ADD_MEMBER) return this.add(replica, request)
-    if (wish === MemberWish.SET_WITNESS) return this.setWitness(replica, address)
+    if (wish === MemberAction.ADD_MEMBER) return this.add(replica, request)
+    if (wish === MemberAction.SET_WITNESS) return this.setWitness(replica, address)
     const { id: self, members, membersIndex, commitIndex } = replica.log.core
     const [member, ...others] = membersCalled(members.all, name)
     if (others.length > 0) refuse('member-ambiguous')
     if (member === undefined) return refuse(membersIndex > commitIndex ? 'members-busy' : 'member-missing')
-    if (wish !== MemberWish.LEAD_NEXT) {
+    if (wish !== MemberAction.TRANSFER_LEADERSHIP) {
       if (!this.hasQuorumWithout(replica, member.id)) refuse('members-down')
       return this.enter(replica, { remove: [member.id] })
     }

@@ -3,7 +3,7 @@
 import type { RelayConnect } from '../../rpc/channel/relay-call.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import type { MembersTold } from '../protocol/store-types.ts'
+import type { MembersReply } from '../protocol/store-types.ts'
 import { handOver } from '../raft/hand-over.ts'
 import { batchReply } from '../raft/held-calls.ts'
 import { type Member, ReceiveStatus, raftV1Service } from '../raft/raft-types.ts'
@@ -100,7 +100,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     return [...super.memberAddresses(), ...this.known.addresses()]
   }
 
-  private membersReport(): MembersTold | null {
+  private membersReport(): MembersReply | null {
     return this.known.update(this.replica?.describeMembers() ?? null)
   }
 

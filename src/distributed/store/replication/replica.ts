@@ -5,7 +5,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import type { DeviceTrouble } from '../device/trouble.ts'
 import { DAMAGED } from '../journal/files.ts'
 import { Journal } from '../journal/journal.ts'
-import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../protocol/store-types.ts'
 import { batchReply } from '../raft/held-calls.ts'
 import { Links } from '../raft/links.ts'
 import { MemberLog } from '../raft/member-log.ts'
@@ -290,7 +290,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     return core.members.all.find(({ id }) => id === leader) ?? null
   }
 
-  describeMembers(): MembersTold {
+  describeMembers(): MembersReply {
     const { core } = this.log
     const { all, voters, witness } = core.members
     const stage = this.isWaiting

@@ -209,7 +209,7 @@ export function guarded(
       refusal => ({ refusal, latest: new Uint8Array(TXN_ID_BYTES) }),
       NOT_ADMINISTRATOR,
     ),
-    conclude: only(isAdministrator, method('conclude'), () => Outcome.ELSEWHERE),
+    conclude: only(isAdministrator, method('conclude'), () => Outcome.OTHER_MEMBER),
     prepare: maintenance(method('prepare'), (permit, part) => sparesCentre(permit, [part])),
     check: maintenance(method('check'), (permit, part) => sparesCentre(permit, [part])),
     decide: maintenance(method('decide')),
@@ -219,7 +219,7 @@ export function guarded(
       plain,
       NOT_ADMINISTRATOR,
     ),
-    outcome: only(mayCall, method('outcome'), () => Outcome.ELSEWHERE),
+    outcome: only(mayCall, method('outcome'), () => Outcome.OTHER_MEMBER),
     openTxns: context => (mayAll(context) ? service.openTxns() : []),
     people: only(
       isAdministrator,

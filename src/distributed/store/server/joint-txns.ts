@@ -8,7 +8,7 @@ import {
   CommandKind,
   type Commit,
   type Decide,
-  type Decided,
+  type DecisionRecord,
   type Holder,
   type Prepare,
   type SiteState,
@@ -74,7 +74,7 @@ export class JointTxns {
   }
 
   /** Outcomes of other stores' transactions. */
-  get decided(): readonly Decided[] {
+  get decided(): readonly DecisionRecord[] {
     return this.state.decisions.all()
   }
 
@@ -121,7 +121,7 @@ export class JointTxns {
   }
 
   /** The outcome of a transaction; undefined if it is no longer known, or not yet. */
-  decisionOf(id: Uint8Array): Decided | undefined {
+  decisionOf(id: Uint8Array): DecisionRecord | undefined {
     return this.state.decisions.get(txnName(id))
   }
 

@@ -6,7 +6,7 @@
 import type { Mark } from '../../../stack/base/mark.ts'
 import { peerAddress } from '../../rpc/peer-address.ts'
 import { endedMark } from '../lease/marks.ts'
-import type { LeaseSeen } from '../protocol/store-types.ts'
+import type { LeaseReply } from '../protocol/store-types.ts'
 import type { LeaseTable } from '../state/leases.ts'
 import type { LeaseClock } from './lease-clock.ts'
 
@@ -93,7 +93,7 @@ export async function leaseTime(
   store: LeaseStore,
   lease: bigint,
   renews: boolean,
-): Promise<Omit<LeaseSeen, 'refusal'>> {
+): Promise<Omit<LeaseReply, 'refusal'>> {
   // Confirm leadership first: a leader that was replaced without knowing it could give a lease two holders.
   if (!store.isCertain) await store.confirm()
   if (renews) store.leasesById.renew(lease)

@@ -1,5 +1,5 @@
 /** A summary of keys for display: some of them, and their total number. */
-import { KEY_TOLD_BYTES, KEYS_TOLD } from '../protocol/store-types.ts'
+import { KEY_PREVIEW_BYTES, LISTED_KEYS } from '../protocol/store-types.ts'
 
 export interface ReportedKeys {
   readonly keys: readonly string[]
@@ -9,8 +9,8 @@ export interface ReportedKeys {
 export function reportedKeys(all: ReadonlySet<string>): ReportedKeys {
   const keys: string[] = []
   for (const key of all) {
-    if (keys.length === KEYS_TOLD) break
-    keys.push(key.slice(0, KEY_TOLD_BYTES))
+    if (keys.length === LISTED_KEYS) break
+    keys.push(key.slice(0, KEY_PREVIEW_BYTES))
   }
   return { keys, keyCount: all.size }
 }

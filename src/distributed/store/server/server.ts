@@ -7,7 +7,7 @@ import { Participant } from '../commit/participant.ts'
 import { CommitPeers } from '../commit/peers.ts'
 import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
 import { STORE_PORT } from '../protocol/port.ts'
-import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
+import { type MembersReply, storeV1Service } from '../protocol/store-types.ts'
 import { groupService } from '../replication/group-service.ts'
 import type { ReplicaSettings } from '../replication/replica.ts'
 import { ReplicaSupervisor } from '../replication/replica-supervisor.ts'
@@ -280,7 +280,7 @@ export class StoreServer {
    * The store's members, as this node knows them; null if the store is not replicated.
    * @throws StoreRefusal `disk-full`, `reopening`
    */
-  members(): MembersTold | null {
+  members(): MembersReply | null {
     return this.group?.membership.members() ?? null
   }
 

@@ -12,6 +12,7 @@ import { refusalOr, StoreRefusal } from '../protocol/refusal.ts'
 import { readSeveral } from '../protocol/several.ts'
 import {
   type Among,
+  type AuthCommand,
   type Change,
   type ChangesReply,
   type ChangesRequest,
@@ -21,19 +22,18 @@ import {
   type GrantReply,
   type GrantRequest,
   type Holder,
-  type Introduced,
   type Introduction,
+  type IntroductionReply,
   type Joint,
-  type LeaderTold,
-  type LeaseQuestion,
-  type LeaseSeen,
-  type LeasesTold,
+  type LeaderReply,
+  type LeaseReply,
+  type LeaseRequest,
+  type LeasesReply,
   type MemberRequest,
-  type MembersTold,
+  type MembersReply,
   type OpenTxns,
   Outcome,
   type OutcomeRequest,
-  type PeopleCommand,
   type PeopleSeen,
   type Prepare,
   type SavepointsSeen,
@@ -143,7 +143,7 @@ export class StoreService implements StoreV1Service {
     }
   }
 
-  async lease({ lease, renews }: LeaseQuestion): Promise<LeaseSeen> {
+  async lease({ lease, renews }: LeaseRequest): Promise<LeaseReply> {
     const outcome = await refusalOr(() => leaseTime(this.current(), lease, renews))
     return typeof outcome === 'string'
       ? { refusal: outcome, ttlMs: 0, leftMs: 0, revision: 0n }
@@ -154,7 +154,7 @@ export class StoreService implements StoreV1Service {
     return (await refusalOr(() => this.current().release(holder))) ?? ''
   }
 
-  leases(): LeasesTold {
+  leases(): LeasesReply {
     return this.current().leases()
   }
 
@@ -197,7 +197,7 @@ export class StoreService implements StoreV1Service {
     return { refusal: '', revision, records: revision === known ? null : records }
   }
 
-  async changePeople(command: PeopleCommand): Promise<string> {
+  async changePeople(command: AuthCommand): Promise<string> {
     return (await refusalOr(() => this.current().changePeople(command))) ?? ''
   }
 
@@ -218,7 +218,7 @@ export class StoreService implements StoreV1Service {
     )
   }
 
-  async introduce(introduction: Introduction): Promise<Introduced> {
+  async introduce(introduction: Introduction): Promise<IntroductionReply> {
     const latest = await refusalOr(async () => {
       await this.commitParts().peers?.keep(introduction)
       return this.current().joint.latestDecided
@@ -258,7 +258,7 @@ export class StoreService implements StoreV1Service {
       await this.current().confirm()
       return await answer(this.commitParts())
     } catch (error) {
-      if (error instanceof StoreRefusal) return Outcome.ELSEWHERE
+      if (error instanceof StoreRefusal) return Outcome.OTHER_MEMBER
       throw error
     }
   }
@@ -284,11 +284,11 @@ export class StoreService implements StoreV1Service {
     )
   }
 
-  leader(): LeaderTold {
+  leader(): LeaderReply {
     return this.membership.leader()
   }
 
-  members(): Awaitable<MembersTold> {
+  members(): Awaitable<MembersReply> {
     return this.membership.members()
   }
 

@@ -33,6 +33,7 @@ import type { People } from '../people/people.ts'
 import { SUCCEED_LEVEL } from '../protocol/levels.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
+  type AuthCommand,
   type Change,
   type ChangesTold,
   COOKIE_BYTES,
@@ -41,10 +42,9 @@ import {
   type Grant,
   type GrantRequest,
   type Holder,
-  LEASES_TOLD,
-  type LeasesTold,
-  type LeaseTold,
-  type PeopleCommand,
+  type LeaseSummary,
+  type LeasesReply,
+  LISTED_LEASES,
   type Request,
   type SavepointsSeen,
   type Txn,
@@ -379,10 +379,10 @@ export class Store implements ReplicatedState {
   }
 
   /** Lists the leases that have keys, for display. */
-  leases(): LeasesTold {
-    const leases: LeaseTold[] = []
+  leases(): LeasesReply {
+    const leases: LeaseSummary[] = []
     for (const { grant, keys } of this.state.leases.withKeys()) {
-      if (leases.length === LEASES_TOLD) break
+      if (leases.length === LISTED_LEASES) break
       const { lease, ttlMs } = grant
       leases.push({ lease, ttlMs, leftMs: this.clock.leftMs(lease), ...reportedKeys(keys) })
     }
@@ -466,7 +466,7 @@ export class Store implements ReplicatedState {
     return this.loggedPeople?.ahead(this.commands.applied, this.log.journal) ?? this.state.people
   }
 
-  async changePeople(people: PeopleCommand): Promise<void> {
+  async changePeople(people: AuthCommand): Promise<void> {
     await this.commands.propose({ kind: CommandKind.PEOPLE, people })
     // Followers check permissions against their own copy.
     this.announceCommit()

@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { ASK_MEMBER_MS, askMember } from '../client/ask-member.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../protocol/store-types.ts'
 import type { Replica } from '../replication/replica.ts'
 import type { Store } from './store.ts'
 
@@ -50,7 +50,7 @@ export async function trialWrite(
 /** A leader sends nothing to a member that it has removed, so that member has to ask. */
 async function wasRemoved(host: SocketHost, replica: Replica): Promise<boolean> {
   const own = replica.describeMembers()
-  const isLeaderWithout = ({ cluster, stage, term, members }: MembersTold): boolean =>
+  const isLeaderWithout = ({ cluster, stage, term, members }: MembersReply): boolean =>
     cluster === own.cluster &&
     stage === MemberStage.LEADING &&
     term >= own.term &&

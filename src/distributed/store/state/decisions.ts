@@ -3,7 +3,7 @@
  * outcome here and changes nothing. Manual decisions are kept apart until the coordinator confirms them.
  */
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
-import { type Decide, type Decided, type Prepare, TXN_ID_BYTES } from '../protocol/store-types.ts'
+import { type Decide, type DecisionRecord, type Prepare, TXN_ID_BYTES } from '../protocol/store-types.ts'
 
 /**
  * Maximum decisions kept. A message about an older transaction is treated as new; by then its coordinator has long
@@ -12,12 +12,12 @@ import { type Decide, type Decided, type Prepare, TXN_ID_BYTES } from '../protoc
 const DECISIONS_MAX = 10_000
 
 export class Decisions {
-  private readonly decided = new BoundedMap<string, Decided>(DECISIONS_MAX)
+  private readonly decided = new BoundedMap<string, DecisionRecord>(DECISIONS_MAX)
   /**
    * Manual decisions, with the same size limit. Kept separately, so that later decisions cannot evict them before an
    * operator sees them.
    */
-  private readonly byHand = new BoundedMap<string, Decided>(DECISIONS_MAX)
+  private readonly byHand = new BoundedMap<string, DecisionRecord>(DECISIONS_MAX)
 
   /** ID of the last decision that was added, apart from manual ones. */
   latest: Uint8Array = new Uint8Array(TXN_ID_BYTES)
@@ -31,7 +31,7 @@ export class Decisions {
     return this.get(name) !== undefined
   }
 
-  get(name: string): Decided | undefined {
+  get(name: string): DecisionRecord | undefined {
     return this.byHand.get(name) ?? this.decided.get(name)
   }
 
@@ -44,7 +44,7 @@ export class Decisions {
     return known === undefined || known.byHand !== null ? null : known.isCommitted
   }
 
-  all(): Decided[] {
+  all(): DecisionRecord[] {
     return [...this.byHand.values(), ...this.decided.values()]
   }
 
@@ -62,7 +62,7 @@ export class Decisions {
     }
   }
 
-  restore(name: string, decided: Decided): void {
+  restore(name: string, decided: DecisionRecord): void {
     if (decided.byHand === null) {
       this.byHand.delete(name)
       this.latest = decided.id

@@ -4,15 +4,15 @@ import { LEASE_ENDS_LEVEL, LEVEL } from '../protocol/levels.ts'
 import {
   type Answer,
   type Commit,
-  type Decided,
+  type DecisionRecord,
   type DisplacedEntry,
   PartKind,
   type Prepare,
+  type SavedAuth,
   type SavedHead,
   type SavedLease,
   type SavedOrder,
   type SavedPart,
-  type SavedPeople,
   type SavedSettled,
   type SavepointOutcome,
   type SiteState,
@@ -33,9 +33,9 @@ export interface SavedState extends SavedHead {
   readonly orders: Iterable<SavedOrder>
   readonly prepared: readonly Prepare[]
   readonly committed: readonly Commit[]
-  readonly decided: readonly Decided[]
+  readonly decided: readonly DecisionRecord[]
   readonly sites: readonly SiteState[]
-  readonly people: SavedPeople
+  readonly people: SavedAuth
 }
 
 /**
@@ -61,7 +61,7 @@ function* beforeValues(saved: SavedState, members: Uint8Array | null): Generator
   if (members !== null) yield { kind: PartKind.MEMBERS, members }
   if (predecessors.length > 0) yield { kind: PartKind.SAVED_PREDECESSORS, predecessors }
   // Older versions can still read the snapshot of a store that never had users.
-  if (saved.people.revision > 0n) yield { kind: PartKind.SAVED_PEOPLE, people: saved.people }
+  if (saved.people.revision > 0n) yield { kind: PartKind.SAVED_AUTH, auth: saved.people }
   for (const leases of portions(chunksOf(saved.leases), weightOfLease))
     yield { kind: PartKind.LEASES, leases }
   for (const settled of portions(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }

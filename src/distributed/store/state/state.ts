@@ -274,8 +274,8 @@ export class StoreState {
       case PartKind.SAVED_DECIDED:
         for (const decided of part.decided) this.decisions.restore(txnName(decided.id), decided)
         return
-      case PartKind.SAVED_PEOPLE:
-        this.people = new People(part.people)
+      case PartKind.SAVED_AUTH:
+        this.people = new People(part.auth)
         return
       case PartKind.SAVED_PREDECESSORS:
         this.predecessors = part.predecessors

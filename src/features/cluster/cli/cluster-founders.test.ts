@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { MemberStage, type MembersTold } from '../../../distributed/store/protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../../../distributed/store/protocol/store-types.ts'
 import { checkIsNew, checkWaits, ofTolerance, ofVotes } from './cluster-founders.ts'
 
-const told = (name: string, self: bigint, stage: MemberStage = MemberStage.WAITING): MembersTold => ({
+const told = (name: string, self: bigint, stage: MemberStage = MemberStage.WAITING): MembersReply => ({
   ...{
     cluster: 0n,
     name,

@@ -1,7 +1,7 @@
 /** Checks whether nodes can share a store. */
 
 import { STORE_GROUP } from '../../../distributed/store/protocol/group-wording.ts'
-import { MemberStage, type MembersTold } from '../../../distributed/store/protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 
 /**
@@ -9,7 +9,12 @@ import { StackError } from '../../../stack/base/errors.ts'
  * @param first - the node that would found the store
  * @throws StackError `ERR_NOT_SUPPORTED` if `node` has a standalone store, `ERR_ALREADY` if it already shares a store
  */
-export function checkWaits(node: string, { stage }: MembersTold, first: string, wording = STORE_GROUP): void {
+export function checkWaits(
+  node: string,
+  { stage }: MembersReply,
+  first: string,
+  wording = STORE_GROUP,
+): void {
   if (stage === MemberStage.ALONE) throw hasItAlone(node)
   if (stage === MemberStage.WAITING) return
   const hint =
@@ -28,8 +33,8 @@ export function checkWaits(node: string, { stage }: MembersTold, first: string, 
 /** @throws StackError `ERR_BAD_ARGUMENT` if this node, or another with the same name, was already listed */
 export function checkIsNew(
   node: string,
-  reported: MembersTold,
-  before: readonly MembersTold[],
+  reported: MembersReply,
+  before: readonly MembersReply[],
   wording = STORE_GROUP,
 ): void {
   const same = before.find(({ name }) => name === reported.name)
@@ -48,7 +53,7 @@ export function checkIsNew(
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if the node has only its own loopback, where others would reach themselves */
-export function checkHasAddress(node: string, { address }: MembersTold): void {
+export function checkHasAddress(node: string, { address }: MembersReply): void {
   if (address !== '127.0.0.1') return
   throw new StackError('ERR_NOT_SUPPORTED', `${node} has no address at which other members can reach it`, {
     hint: 'give it a link with an address, and start it again: "kernel: true" serves only clients',
@@ -62,7 +67,7 @@ export const hasItAlone = (node: string): StackError =>
 
 /** Advice on the failures that a store with a leader tolerates; null if there is nothing to improve. */
 export function ofTolerance(
-  { members, witness, witnessSilent }: MembersTold,
+  { members, witness, witnessSilent }: MembersReply,
   wording = STORE_GROUP,
 ): string | null {
   const voters = members.filter(({ votes }) => votes)

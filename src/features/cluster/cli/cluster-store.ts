@@ -3,9 +3,9 @@ import { isIP } from 'node:net'
 import { Group } from '../../../distributed/store/client/group.ts'
 import { memberIdText } from '../../../distributed/store/protocol/member-names.ts'
 import {
+  type MemberInfo,
   MemberStage,
-  type MembersTold,
-  type MemberTold,
+  type MembersReply,
 } from '../../../distributed/store/protocol/store-types.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
@@ -49,7 +49,7 @@ export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
 async function found(invocation: GroupInvocation): Promise<void> {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
   const { wording } = invocation
-  const reports: MembersTold[] = []
+  const reports: MembersReply[] = []
   // Founding a store cannot be undone, so run all checks first.
   const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
   for (const [index, node] of [first, ...others].entries()) {
@@ -106,7 +106,7 @@ export const clusterMembers = onGroup(async invocation => {
   const reported = await groupOf(invocation).members()
   const isLeader = reported.stage !== MemberStage.FOLLOWING
   const caller = storeCallerOf(invocation, invocation.signal, undefined, invocation.called)
-  const examine = async (one: MemberTold): Promise<MemberTold> => {
+  const examine = async (one: MemberInfo): Promise<MemberInfo> => {
     // Only a leader hears all members, so ask each of them.
     if (isLeader) return one
     return one.id === reported.self || (await caller.answers(one))
@@ -115,7 +115,7 @@ export const clusterMembers = onGroup(async invocation => {
   }
   // A leader cannot tell why a member is silent, and the only voter leads even if its disk hangs.
   const isOnly = reported.members.filter(({ votes }) => votes).length === 1
-  const mayHang = (one: MemberTold): boolean => !isLeader || one.silent || (isOnly && one.leads)
+  const mayHang = (one: MemberInfo): boolean => !isLeader || one.silent || (isOnly && one.leads)
   const [members, hangs] = await Promise.all([
     Promise.all(reported.members.map(examine)),
     Promise.all(reported.members.map(one => mayHang(one) && caller.hasHungDisk(one))),
@@ -133,8 +133,8 @@ async function changed(invocation: GroupInvocation, action: (group: Group) => Pr
 /** @param hung - the members whose disks hang */
 function report(
   { out, machine, wording }: GroupInvocation,
-  reported: MembersTold,
-  hung = new Set<MemberTold>(),
+  reported: MembersReply,
+  hung = new Set<MemberInfo>(),
 ): void {
   const { self, name, stage, term, cluster, members, witness, witnessSilent } = reported
   const shown = members.map(member => ({
@@ -165,7 +165,7 @@ function report(
   else out.warn(`${name} is no longer a member: ask one of these`)
 }
 
-type ShownMember = Omit<MemberTold, 'id'> & { readonly id: string; readonly diskHangs?: boolean }
+type ShownMember = Omit<MemberInfo, 'id'> & { readonly id: string; readonly diskHangs?: boolean }
 
 function lineOf(
   { id, name, address, port, votes, leads, behind, silent, diskHangs }: ShownMember,

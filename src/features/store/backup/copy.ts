@@ -7,12 +7,12 @@ import { CENTRE_MARK } from '../../../distributed/store/people/centre-keys.ts'
 import { keyOf } from '../../../distributed/store/protocol/bytes.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import {
+  AuthChangeKind,
   CompareTarget,
   Comparison,
   type KeyValue,
   type Operation,
   OperationKind,
-  PeopleChangeKind,
   type PeopleRecords,
   type StoreV1Client,
 } from '../../../distributed/store/protocol/store-types.ts'
@@ -227,7 +227,7 @@ async function visiblePeople(store: StoreClient, out: CopyLog): Promise<PeopleRe
 }
 
 async function copyPeople(records: PeopleRecords, to: StoreClient, out: CopyLog): Promise<void> {
-  await changePeople(to.api, { kind: PeopleChangeKind.REPLACE_PEOPLE, records })
+  await changePeople(to.api, { kind: AuthChangeKind.REPLACE_RECORDS, records })
   out.note(`with ${counted(records.users.length, 'user')} and ${counted(records.roles.length, 'group')}`)
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
 import { quorumShortfall, type StoreSightings } from './quorum.ts'
 
 /** A letter for each of s1, s2, …: Leader, follower, silent, behind, learner, or unreached by the centre. */
@@ -14,7 +14,7 @@ function storeOf(letters: string, device: 'none' | 'works' | 'silent'): StoreSig
     },
   }))
   const all = members.map(({ id, name, leads }, at) => {
-    const answer: MembersTold = {
+    const answer: MembersReply = {
       ...{ cluster: 7n, self: id, name, address: '', port: 0, term: 1, members },
       ...{ witness: device === 'none' ? '' : 'device', witnessSilent: device === 'silent' },
       stage: leads ? MemberStage.LEADING : MemberStage.FOLLOWING,

@@ -1,8 +1,8 @@
 /** Judges the members of replicated stores by what their leaders say. Pure: `store-survey.ts` asks them. */
 import {
+  type MemberInfo,
   MemberStage,
-  type MembersTold,
-  type MemberTold,
+  type MembersReply,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { namesText } from './upgrade.ts'
 
@@ -12,7 +12,7 @@ const BEHIND_MAX = 10_000
 /** The outcome of the centre's questions to one address. */
 export interface MemberSighting {
   /** The last answer; null if there has been none. */
-  readonly answer: MembersTold | null
+  readonly answer: MembersReply | null
   /** The reason why the last question failed; null if it did not, or has not ended. */
   readonly failure: string | null
 }
@@ -26,7 +26,7 @@ export interface StoreSightings {
 
 export const NO_SIGHTINGS: StoreSightings = { ofNodes: new Map(), all: [] }
 
-function leaderOf({ all }: StoreSightings, { cluster }: MembersTold): MembersTold | undefined {
+function leaderOf({ all }: StoreSightings, { cluster }: MembersReply): MembersReply | undefined {
   return all
     .flatMap(({ answer, failure }) =>
       failure === null && answer?.stage === MemberStage.LEADING ? answer : [],
@@ -36,7 +36,7 @@ function leaderOf({ all }: StoreSightings, { cluster }: MembersTold): MembersTol
 }
 
 /** @returns why the store cannot rely on a member; null if it can */
-function absenceOf({ all }: StoreSightings, { id, silent, behind }: MemberTold): string | null {
+function absenceOf({ all }: StoreSightings, { id, silent, behind }: MemberInfo): string | null {
   if (silent) return 'does not answer its leader'
   if (behind > BEHIND_MAX) return 'has not caught up'
   // A leader notices a death only after an election timeout.
@@ -72,7 +72,7 @@ export function memberFault(stores: StoreSightings, node: string): string | null
  * @returns what is lacking; null if nothing is, or the centre cannot reach those stores
  */
 export function quorumShortfall(stores: StoreSightings, nodes: readonly string[]): string | null {
-  const answers: MembersTold[] = []
+  const answers: MembersReply[] = []
   for (const node of nodes) {
     const sighting = stores.ofNodes.get(node)
     if (sighting?.answer === null && sighting.failure === null) return `${node}'s store has not answered yet`
@@ -90,7 +90,7 @@ export function quorumShortfall(stores: StoreSightings, nodes: readonly string[]
 
 function shortfallIn(
   stores: StoreSightings,
-  leader: MembersTold,
+  leader: MembersReply,
   leaving: ReadonlySet<bigint>,
 ): string | null {
   const voters = leader.members.filter(({ votes }) => votes)

@@ -6,14 +6,14 @@ import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { askMember } from '../../../../distributed/store/client/ask-member.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/identity.ts'
 import { keyOfEndpoint } from '../../../../distributed/store/client/member-connection.ts'
-import type { MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import type { MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreSightings } from './quorum.ts'
 
 /** Least time between two questions to one member, in ms. */
 const ASK_EVERY_MS = 1_000
 
 interface Asked {
-  answer: MembersTold | null
+  answer: MembersReply | null
   failure: string | null
   /** When to ask next; infinite while a question is pending. */
   dueMs: number

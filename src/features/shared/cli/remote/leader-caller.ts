@@ -3,7 +3,7 @@
  * that the follower names may mean nothing on this machine.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { NodeService } from './node-calls.ts'
 
@@ -19,7 +19,7 @@ interface LeaderQuery {
   /** A follower names a dead leader too, until its election timeout. */
   readonly limitMs: number
   readonly signal: AbortSignal
-  members(endpoint: NodeService, signal: AbortSignal): Promise<MembersTold>
+  members(endpoint: NodeService, signal: AbortSignal): Promise<MembersReply>
 }
 
 /**

@@ -11,7 +11,7 @@ import { notDone } from '../../../../distributed/store/client/unanswered.ts'
 import { isNotLeading, isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import {
   type Change,
-  type MemberTold,
+  type MemberInfo,
   StoreV1Client,
   storeV1Procedures,
 } from '../../../../distributed/store/protocol/store-types.ts'
@@ -165,7 +165,7 @@ export class NodeStoreCaller implements RpcCaller {
    * True if a member replies, also with a denial. It gets only {@link SILENT_MS} if the member that listed it, which knows
    * their round trip, finds it silent.
    */
-  answers({ address, port, silent }: MemberTold): Promise<boolean> {
+  answers({ address, port, silent }: MemberInfo): Promise<boolean> {
     return this.at({ ...this.group, address, port }, this.silence(silent ? SILENT_MS : CALL_MS))
       .call(this.group.leader, undefined)
       .then(
@@ -175,7 +175,7 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   /** False too if the member does not answer soon, or is too old to tell. */
-  hasHungDisk({ address, port }: MemberTold): Promise<boolean> {
+  hasHungDisk({ address, port }: MemberInfo): Promise<boolean> {
     return this.at({ ...this.group, address, port }, this.silence(POLL_MS))
       .call(diskProcedures.hangs, undefined)
       .catch(() => false)

@@ -1,15 +1,15 @@
 /** `putnext lease list` and `revoke`. */
 
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import type { LeaseTold } from '../../../../distributed/store/protocol/store-types.ts'
+import type { LeaseSummary } from '../../../../distributed/store/protocol/store-types.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { chosen, inLine, keyText, leaderApi } from '../../../shared/cli/remote/node-store.ts'
 import { RUNNING_ROOT } from './running-leases.ts'
 
-const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '0')
+const idOf = ({ lease }: LeaseSummary): string => lease.toString(16).padStart(16, '0')
 
 /** Hides the internal second lease of `lease run`, which ends together with the lease that the user named. */
-const isListed = ({ keys }: LeaseTold): boolean => keys.length !== 1 || !keys[0]!.startsWith(RUNNING_ROOT)
+const isListed = ({ keys }: LeaseSummary): boolean => keys.length !== 1 || !keys[0]!.startsWith(RUNNING_ROOT)
 
 export const leaseList: CommandRun = async invocation => {
   const reported = await (await leaderApi(invocation)).leases()

@@ -13,7 +13,7 @@ const STAGES: Readonly<Record<OpenStage, string>> = {
   [OpenStage.IN_DOUBT]: 'in doubt',
   [OpenStage.DECIDED_BY_HAND]: 'decided by hand',
   [OpenStage.CONTRADICTED]: 'contradicted',
-  [OpenStage.TELLING]: 'telling others',
+  [OpenStage.NOTIFYING]: 'telling others',
 }
 
 const idOf = ({ id }: OpenTxn): string => Buffer.from(id).toString('hex')
@@ -27,7 +27,7 @@ export const txnList: CommandRun = async invocation => {
     state: STAGES[txn.stage],
     ...(txn.stage === OpenStage.IN_DOUBT ? {} : { decision: txn.isCommitted ? 'commit' : 'abort' }),
     ageSeconds: txn.ageMs / 1_000,
-    ...(txn.stage === OpenStage.TELLING ? {} : { coordinator: endpointOf(txn) }),
+    ...(txn.stage === OpenStage.NOTIFYING ? {} : { coordinator: endpointOf(txn) }),
     keys: txn.keys.map(keyText),
     keyCount: txn.keyCount,
     evidence: txn.evidence,

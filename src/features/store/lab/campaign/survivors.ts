@@ -3,7 +3,7 @@
 import type { Survivor } from '../../../../distributed/campaign/recovery.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { Leases } from '../../../../distributed/store/lease/index.ts'
-import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { MemberStage, type MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
 import type { NodeHost } from '../../../../node/node-host.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -80,7 +80,7 @@ export function survivorsOn(node: NodeHost, { stores, ended }: NodeClients, ttlM
 
 const serverOf = (node: NodeHost): StoreServer | undefined =>
   node.services.find(storeService)?.running.server as StoreServer | undefined
-const membersSeenBy = (node: NodeHost): MembersTold | null => serverOf(node)?.members() ?? null
+const membersSeenBy = (node: NodeHost): MembersReply | null => serverOf(node)?.members() ?? null
 const appliedBy = (node: NodeHost): number => serverOf(node)!.own().applied.index
 
 /**

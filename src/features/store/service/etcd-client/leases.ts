@@ -10,9 +10,9 @@ import {
   type Grant,
   type GrantRequest,
   type Holder,
-  LEASES_TOLD,
-  type LeasesTold,
-  type LeaseTold,
+  type LeaseSummary,
+  type LeasesReply,
+  LISTED_LEASES,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { reportedKeys } from '../../../../distributed/store/server/reported-keys.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
@@ -87,19 +87,19 @@ export class EtcdLeases {
   }
 
   /** The leases that have keys, for display. */
-  async describe(): Promise<LeasesTold> {
+  async describe(): Promise<LeasesReply> {
     const { leases: all } = await this.link.call(leaseMethods.leases, {})
-    const leases: LeaseTold[] = []
-    for (let at = 0; at < all.length && leases.length < LEASES_TOLD; at += CONCURRENT_QUERIES) {
+    const leases: LeaseSummary[] = []
+    for (let at = 0; at < all.length && leases.length < LISTED_LEASES; at += CONCURRENT_QUERIES) {
       const some = await Promise.all(
         all.slice(at, at + CONCURRENT_QUERIES).map(({ id }) => this.timeToLive(id)),
       )
-      leases.push(...some.filter(({ keyCount }) => keyCount > 0).slice(0, LEASES_TOLD - leases.length))
+      leases.push(...some.filter(({ keyCount }) => keyCount > 0).slice(0, LISTED_LEASES - leases.length))
     }
     return { leases, others: all.length - leases.length }
   }
 
-  async timeToLive(id: bigint): Promise<LeaseTold> {
+  async timeToLive(id: bigint): Promise<LeaseSummary> {
     const request = make(leaseTimeToLiveRequest, { id, keys: true })
     const { ttl, grantedTtl, keys } = await this.link.call(leaseMethods.timeToLive, request)
     return {

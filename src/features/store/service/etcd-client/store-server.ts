@@ -21,10 +21,10 @@ import {
   type GrantReply,
   type GrantRequest,
   type Holder,
-  type LeasesTold,
-  type LeaseTold,
+  type LeaseSummary,
+  type LeasesReply,
   MemberStage,
-  type MembersTold,
+  type MembersReply,
   Outcome,
   type SavepointsSeen,
   type StoreStatus,
@@ -70,7 +70,7 @@ const CENTRE_KEYS = 'centre-keys' satisfies RefusalReason
 const BARRED = new Permit(People.NONE, null, () => [], { isBarred: true })
 
 /** Only the first keys of a lease are listed, so one with more may have any. */
-const mayHaveCentreKeys = ({ keys, keyCount }: LeaseTold): boolean =>
+const mayHaveCentreKeys = ({ keys, keyCount }: LeaseSummary): boolean =>
   keyCount > keys.length || keys.some(key => hasCentreKeys({ key, end: '' }))
 
 export interface EtcdStoreOptions {
@@ -192,7 +192,7 @@ class EtcdStoreService implements StoreV1Service {
     return this.api.status()
   }
 
-  async leases(context: RpcContext): Promise<LeasesTold> {
+  async leases(context: RpcContext): Promise<LeasesReply> {
     const all = await this.api.leases.describe()
     if ((await this.centreRefusal(context)) === '') return all
     const leases = all.leases.filter(one => !mayHaveCentreKeys(one))
@@ -219,7 +219,7 @@ class EtcdStoreService implements StoreV1Service {
     return { address: '', port: 0 }
   }
 
-  async members(): Promise<MembersTold> {
+  async members(): Promise<MembersReply> {
     // The node has no fellow members, so this can be answered even while etcd is unavailable.
     const { link } = this.api
     if (link.clusters.current === null)

@@ -11,8 +11,8 @@ import type { People } from '../../../../distributed/store/people/people.ts'
 import type { Permit } from '../../../../distributed/store/people/permit.ts'
 import { ROOT } from '../../../../distributed/store/people/records.ts'
 import {
-  PeopleChangeKind as Kind,
-  type PeopleChange,
+  type AuthChange,
+  AuthChangeKind as Kind,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { PasswordVerifier } from '../../../trust/service/people/password-verifier.ts'
@@ -53,7 +53,7 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
       return action(request, people, call)
     })
   const mayManage = (permit: Permit): boolean => (callers.hasTrust ? permit.mayChangeUsers : permit.mayAll)
-  const change = async (wanted: PeopleChange): Promise<object> => {
+  const change = async (wanted: AuthChange): Promise<object> => {
     await store.changePeople(peopleCommand(runtime.identity, wanted))
     return {}
   }

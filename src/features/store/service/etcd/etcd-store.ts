@@ -4,7 +4,7 @@ import type { Awaitable } from '../../../../distributed/rpc/stub-types.ts'
 import { batching } from '../../../../distributed/store/client/change-batcher.ts'
 import type { People } from '../../../../distributed/store/people/people.ts'
 import type {
-  PeopleCommand,
+  AuthCommand,
   SavepointsSeen,
   Txn,
   TxnDone,
@@ -77,7 +77,7 @@ export interface EtcdStore {
   readonly hasRecentPeople: boolean
   /** Resolves when {@link people} has all changes that were made before the call. */
   updatePeople(): Promise<void>
-  changePeople(command: PeopleCommand): Promise<void>
+  changePeople(command: AuthCommand): Promise<void>
   txn(txn: Txn): Promise<TxnDone>
   /** Reads from this member's local copy. */
   read(txn: Txn): TxnDone
@@ -169,7 +169,7 @@ export class SingleStore implements EtcdStore {
 
   async updatePeople(): Promise<void> {}
 
-  changePeople(command: PeopleCommand): Promise<void> {
+  changePeople(command: AuthCommand): Promise<void> {
     return this.current().changePeople(command)
   }
 

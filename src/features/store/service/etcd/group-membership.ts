@@ -4,7 +4,7 @@ import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { Group, type LeaderCaller } from '../../../../distributed/store/client/group.ts'
 import { memberIdText } from '../../../../distributed/store/protocol/member-names.ts'
-import type { MemberTold } from '../../../../distributed/store/protocol/store-types.ts'
+import type { MemberInfo } from '../../../../distributed/store/protocol/store-types.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
@@ -20,7 +20,7 @@ const POLL_MS = 20
 /** Resolves when this member's view of the members satisfies `is`, or on timeout. */
 type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
 
-type Describe = (members: readonly MemberTold[]) => readonly EtcdMember[]
+type Describe = (members: readonly MemberInfo[]) => readonly EtcdMember[]
 
 export class GroupMembership implements EtcdMembership {
   private readonly host: SocketHost
@@ -96,7 +96,7 @@ export class GroupMembership implements EtcdMembership {
   }
 }
 
-const downError = ({ id, name }: MemberTold): GrpcError =>
+const downError = ({ id, name }: MemberInfo): GrpcError =>
   new GrpcError(
     'UNAVAILABLE',
     `etcdserver: ${name} was added as member ${memberIdText(id)}, but does not answer, and has no vote: start it, or remove it`,

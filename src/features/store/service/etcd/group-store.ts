@@ -6,9 +6,9 @@
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import {
+  type AuthCommand,
   COOKIE_BYTES,
-  type MembersTold,
-  type PeopleCommand,
+  type MembersReply,
   type Txn,
   type TxnDone,
 } from '../../../../distributed/store/protocol/store-types.ts'
@@ -87,7 +87,7 @@ export class GroupStore extends SingleStore {
     )
   }
 
-  private get memberState(): MembersTold {
+  private get memberState(): MembersReply {
     return this.options.server.members()!
   }
 
@@ -107,7 +107,7 @@ export class GroupStore extends SingleStore {
     return this.described(this.memberState.members)
   }
 
-  private described(members: MembersTold['members']): readonly EtcdMember[] {
+  private described(members: MembersReply['members']): readonly EtcdMember[] {
     const { clientUrls, host, port } = this.options
     const self = this.member
     return members.map(({ id, name, address, port: peerPort, votes }) => ({
@@ -202,7 +202,7 @@ export class GroupStore extends SingleStore {
     this.peopleRecent = { store: this.current(), until }
   }
 
-  override changePeople(command: PeopleCommand): Promise<void> {
+  override changePeople(command: AuthCommand): Promise<void> {
     return this.led(
       store => store.changePeople(command),
       async () => {

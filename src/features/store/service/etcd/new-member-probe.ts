@@ -2,7 +2,7 @@
 
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { askMember } from '../../../../distributed/store/client/ask-member.ts'
-import type { MemberTold } from '../../../../distributed/store/protocol/store-types.ts'
+import type { MemberInfo } from '../../../../distributed/store/protocol/store-types.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 
 /** Silence after which the member counts as down, in ms. On a slow link, the wait ends before this has passed. */
@@ -12,13 +12,13 @@ const CALL_MS = 1_000
 
 export class NewMemberProbe {
   /** The member as the leader last listed it. */
-  member: MemberTold
+  member: MemberInfo
   private readonly host: SocketHost
   private seenAt: Instant
   private heardAt: Instant
   private calledAt: Instant
 
-  constructor(host: SocketHost, member: MemberTold) {
+  constructor(host: SocketHost, member: MemberInfo) {
     this.host = host
     this.member = member
     this.seenAt = this.heardAt = this.calledAt = host.runtime.clock.now()
@@ -28,7 +28,7 @@ export class NewMemberProbe {
     return this.seenAt >= after(this.heardAt, milliseconds(DOWN_MS))
   }
 
-  see(member: MemberTold): void {
+  see(member: MemberInfo): void {
     const { clock } = this.host.runtime
     this.member = member
     this.seenAt = clock.now()

@@ -6,9 +6,9 @@
 import { RpcClient, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
 import {
+  type MemberInfo,
   MemberStage,
-  type MembersTold,
-  type MemberTold,
+  type MembersReply,
   StoreV1Client,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
@@ -27,13 +27,13 @@ export class RemovalCheck {
   isRemoved = false
   onRemoved: () => void = () => {}
   private readonly host: SocketHost
-  private readonly members: () => MembersTold
+  private readonly members: () => MembersReply
   private readonly timer = new Timer(() => this.check())
   private readonly asked = new Set<bigint>()
   private wasLeaderless = false
 
   /** @param members - returns this member's view of the members; throws while its store is being reopened */
-  constructor(host: SocketHost, members: () => MembersTold) {
+  constructor(host: SocketHost, members: () => MembersReply) {
     this.host = host
     this.members = members
     this.arm()
@@ -45,7 +45,7 @@ export class RemovalCheck {
   }
 
   /** @returns this member's member list if that shows no leader; otherwise null */
-  private withoutLeader(): MembersTold | null {
+  private withoutLeader(): MembersReply | null {
     try {
       const own = this.members()
       if (!own.members.some(({ leads }) => leads)) return own
@@ -67,7 +67,7 @@ export class RemovalCheck {
     this.wasLeaderless = own !== null
   }
 
-  private async ask({ id, address, port }: MemberTold): Promise<void> {
+  private async ask({ id, address, port }: MemberInfo): Promise<void> {
     this.asked.add(id)
     let client: RpcClient | null = null
     try {
@@ -91,7 +91,7 @@ export class RemovalCheck {
    * Decides from another member's member list whether this member was removed. Ignores followers, and leaders of
    * earlier terms: they may not know yet that this member was added.
    */
-  private judge({ stage, cluster, term, members }: MembersTold): void {
+  private judge({ stage, cluster, term, members }: MembersReply): void {
     const own = this.withoutLeader()
     if (own === null || this.isRemoved || !this.timer.armed) return
     // After a restart without a leader, this member may not know its cluster ID.

@@ -7,7 +7,7 @@ import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { refuseIf } from '../../../../distributed/store/protocol/refusal.ts'
 import {
   type KeyPermission,
-  PeopleChangeKind as Kind,
+  AuthChangeKind as Kind,
   type PasswordHash,
   type StoreV1Client,
 } from '../../../../distributed/store/protocol/store-types.ts'

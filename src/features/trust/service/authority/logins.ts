@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import * as v from 'valibot'
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
-import { PeopleChangeKind, type UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
+import { AuthChangeKind, type UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
 import { certificatesPem } from '../../../../distributed/trust/certificates/certificate.ts'
 import { IDENTITY_NAME } from '../../../../distributed/trust/certificates/issue.ts'
 import { parseRequest } from '../../../../distributed/trust/certificates/request.ts'
@@ -100,7 +100,7 @@ export class Logins {
       if (newPassword !== undefined) {
         user = { ...user, password: await verifier.hash(newPassword, address) }
         const changed = { user: name, password: user.password }
-        await this.source.change({ kind: PeopleChangeKind.SET_PASSWORD, newPassword: changed })
+        await this.source.change({ kind: AuthChangeKind.SET_PASSWORD, newPassword: changed })
       }
       const order = {
         kind: 'person' as const,

@@ -7,7 +7,7 @@ import { lazyStore, noStore, storeAt } from '../../../../distributed/store/clien
 import { maybeDone } from '../../../../distributed/store/client/unanswered.ts'
 import { peopleCommand } from '../../../../distributed/store/people/commands.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import type { PeopleChange, UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
+import type { AuthChange, UserRecord } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
 import { StoreService } from '../../../../distributed/store/server/service.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -36,7 +36,7 @@ export class UserSource {
   }
 
   /** @throws StackError */
-  async change(change: PeopleChange): Promise<void> {
+  async change(change: AuthChange): Promise<void> {
     const command = peopleCommand(this.context.host.runtime.identity, change)
     let isPending = false
     const refusal = await this.ask(async api => {
