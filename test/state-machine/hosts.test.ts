@@ -11,7 +11,7 @@ import {
   saveStateMachine,
   startStateMachine,
 } from '../../src/distributed/state-machine/index.ts'
-import { MachineV1Client, MemberWish } from '../../src/distributed/state-machine/machine-types.ts'
+import { MachineV1Client, MemberAction } from '../../src/distributed/state-machine/machine-types.ts'
 import { RaftV1Client } from '../../src/distributed/store/raft/raft-types.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { checkNodeConfig } from '../../src/entry/node.ts'
@@ -70,7 +70,12 @@ it('under trust, admitted users call, and only nodes and root do more', async ()
     return {
       raft: await new RaftV1Client(rpc).level().catch(error => error.code),
       digests: (await api.report({ cluster, member: self, index: 1 })).length > 0,
-      change: await api.changeMembers({ wish: MemberWish.LEAD_NEXT, name: 'n1', address: '', port: 0 }),
+      change: await api.changeMembers({
+        wish: MemberAction.TRANSFER_LEADERSHIP,
+        name: 'n1',
+        address: '',
+        port: 0,
+      }),
     }
   }
   expect(await world.until(answersTo(n2))).toEqual({ raft: 1, digests: true, change: '' })

@@ -7,7 +7,7 @@ import {
   defineStateMachine,
   startStateMachine,
 } from '../../src/distributed/state-machine/index.ts'
-import { MachineV1Client, MemberWish } from '../../src/distributed/state-machine/machine-types.ts'
+import { MachineV1Client, MemberAction } from '../../src/distributed/state-machine/machine-types.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, upTo } from './group.ts'
 
 endGroupsAfterEach()
@@ -100,7 +100,7 @@ describe('founding', () => {
     expect(await ask(group, 'n1', api => api.found())).toBe('')
     const client = await group.connect(ledger, { members: ['n1'] })
     const add = (address: string, port = 7386) =>
-      ask(group, 'n1', api => api.changeMembers({ wish: MemberWish.ADD_MEMBER, name: '', address, port }))
+      ask(group, 'n1', api => api.changeMembers({ wish: MemberAction.ADD_MEMBER, name: '', address, port }))
     const refusal = 'no member of ledger runs there'
     expect([await add('n3'), await add('n4', 7379), await add('n2')]).toEqual([refusal, refusal, ''])
     await group.world.run(3_000)
@@ -144,7 +144,7 @@ describe('a first member with an empty disk', () => {
     expect(healths(group)).toEqual(HEALTHY)
     expect(await votersOf(group)).toEqual(MEMBERS)
     expect(await snapshotsOf(group, 'n1', '/new')).not.toEqual([])
-    const lead = { wish: MemberWish.LEAD_NEXT, name: 'n1', address: '', port: 0 }
+    const lead = { wish: MemberAction.TRANSFER_LEADERSHIP, name: 'n1', address: '', port: 0 }
     await ask(group, group.leader, api => api.changeMembers(lead))
     await world.run(500)
     expect(group.leader).toBe('n1')

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { defineStateMachine } from '../../src/distributed/state-machine/index.ts'
-import { MachineV1Client, MemberWish } from '../../src/distributed/state-machine/machine-types.ts'
+import { MachineV1Client, MemberAction } from '../../src/distributed/state-machine/machine-types.ts'
 import { endGroupsAfterEach, MachineGroup, MEMBERS, upTo } from './group.ts'
 
 const engine = vi.hoisted(() => ({ ENGINE: '' }))
@@ -77,7 +77,7 @@ async function withQuorumDevice() {
   const rpc = await world.until(
     RpcClient.connect(lab.node('desk'), { address: 'n1', port: 7386, transport: 'tcp' }),
   )
-  const request = { wish: MemberWish.SET_WITNESS, name: '', address: 'n4', port: 0 }
+  const request = { wish: MemberAction.SET_WITNESS, name: '', address: 'n4', port: 0 }
   expect(await world.until(new MachineV1Client(rpc).changeMembers(request))).toBe('')
   rpc.close()
   await world.run(1_000)

@@ -10,16 +10,16 @@ export const BATCH_CALLS = 1024
 export type Refusal = string
 export const refusalXdr: XdrCodec<Refusal> = xdr.string(64)
 
-export interface LeaderTold {
+export interface LeaderReply {
   readonly address: string
   readonly port: number
 }
-export const leaderToldXdr: XdrCodec<LeaderTold> = xdr.struct(() => ({
+export const leaderReplyXdr: XdrCodec<LeaderReply> = xdr.struct(() => ({
   address: xdr.string(64),
   port: xdr.uint,
 }))
 
-export interface MemberTold {
+export interface MemberInfo {
   readonly id: bigint
   readonly name: string
   readonly address: string
@@ -29,7 +29,7 @@ export interface MemberTold {
   readonly behind: number
   readonly silent: boolean
 }
-export const memberToldXdr: XdrCodec<MemberTold> = xdr.struct(() => ({
+export const memberInfoXdr: XdrCodec<MemberInfo> = xdr.struct(() => ({
   id: xdr.hyper,
   name: xdr.string(63),
   address: xdr.string(64),
@@ -49,7 +49,7 @@ export const MemberStage = {
 export type MemberStage = (typeof MemberStage)[keyof typeof MemberStage]
 export const memberStageXdr: XdrCodec<MemberStage> = xdr.enum(MemberStage)
 
-export interface MembersTold {
+export interface MembersReply {
   readonly cluster: bigint
   readonly self: bigint
   readonly name: string
@@ -57,11 +57,11 @@ export interface MembersTold {
   readonly port: number
   readonly stage: MemberStage
   readonly term: number
-  readonly members: readonly MemberTold[]
+  readonly members: readonly MemberInfo[]
   readonly witness: string
   readonly witnessSilent: boolean
 }
-export const membersToldXdr: XdrCodec<MembersTold> = xdr.struct(() => ({
+export const membersReplyXdr: XdrCodec<MembersReply> = xdr.struct(() => ({
   cluster: xdr.hyper,
   self: xdr.hyper,
   name: xdr.string(63),
@@ -69,28 +69,28 @@ export const membersToldXdr: XdrCodec<MembersTold> = xdr.struct(() => ({
   port: xdr.uint,
   stage: memberStageXdr,
   term: xdr.uhyperNumber,
-  members: xdr.array(memberToldXdr, 64),
+  members: xdr.array(memberInfoXdr, 64),
   witness: xdr.string(255),
   witnessSilent: xdr.bool,
 }))
 
-export const MemberWish = {
+export const MemberAction = {
   ADD_MEMBER: 0,
   REMOVE_MEMBER: 1,
-  LEAD_NEXT: 2,
+  TRANSFER_LEADERSHIP: 2,
   SET_WITNESS: 3,
 } as const
-export type MemberWish = (typeof MemberWish)[keyof typeof MemberWish]
-export const memberWishXdr: XdrCodec<MemberWish> = xdr.enum(MemberWish)
+export type MemberAction = (typeof MemberAction)[keyof typeof MemberAction]
+export const memberActionXdr: XdrCodec<MemberAction> = xdr.enum(MemberAction)
 
 export interface MemberRequest {
-  readonly wish: MemberWish
+  readonly wish: MemberAction
   readonly name: string
   readonly address: string
   readonly port: number
 }
 export const memberRequestXdr: XdrCodec<MemberRequest> = xdr.struct(() => ({
-  wish: memberWishXdr,
+  wish: memberActionXdr,
   name: xdr.string(63),
   address: xdr.string(255),
   port: xdr.uint,
@@ -106,7 +106,7 @@ export interface DescribeReply {
   readonly fault: string
   /** what it waits for before its group begins; empty if nothing */
   readonly founding: string
-  readonly group: MembersTold
+  readonly group: MembersReply
 }
 export const describeReplyXdr: XdrCodec<DescribeReply> = xdr.struct(() => ({
   machine: xdr.string(255),
@@ -114,7 +114,7 @@ export const describeReplyXdr: XdrCodec<DescribeReply> = xdr.struct(() => ({
   mayFound: xdr.bool,
   fault: xdr.string(4096),
   founding: xdr.string(4096),
-  group: membersToldXdr,
+  group: membersReplyXdr,
 }))
 
 /** The definition that a client has. Every call carries it. */
@@ -398,8 +398,8 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
   cancelWait: [10, 'MACHINE_CANCEL_WAIT', waitNumberXdr, xdr.void, 'idempotent'],
   stopping: [12, 'MACHINE_STOPPING', stoppingRequestXdr, logIndexXdr, 'idempotent'],
   timedQueries: [13, 'MACHINE_TIMED_QUERIES', timedQueriesRequestXdr, callsReplyXdr, 'idempotent'],
-  leader: [18, 'MACHINE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
-  members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
+  leader: [18, 'MACHINE_LEADER', xdr.void, leaderReplyXdr, 'idempotent'],
+  members: [19, 'MACHINE_MEMBERS', xdr.void, membersReplyXdr, 'idempotent'],
   found: [20, 'MACHINE_FOUND', xdr.void, refusalXdr],
   changeMembers: [21, 'MACHINE_CHANGE_MEMBERS', memberRequestXdr, refusalXdr],
   save: [22, 'MACHINE_SAVE', saveRequestXdr, saveReplyXdr],
@@ -427,8 +427,8 @@ export interface MachineV1Client {
   stopping(argument: StoppingRequest, options?: RpcCallOptions): Promise<LogIndex>
   /** no reply: the first is slow. 0.7.0 lacks it */
   timedQueries(argument: TimedQueriesRequest, options?: RpcCallOptions): Promise<CallsReply>
-  leader(options?: RpcCallOptions): Promise<LeaderTold>
-  members(options?: RpcCallOptions): Promise<MembersTold>
+  leader(options?: RpcCallOptions): Promise<LeaderReply>
+  members(options?: RpcCallOptions): Promise<MembersReply>
   /** begins a new group, which has this member alone */
   found(options?: RpcCallOptions): Promise<Refusal>
   /** asks the leader */
@@ -461,8 +461,8 @@ export interface MachineV1Service {
   stopping(argument: StoppingRequest, context: RpcContext): Awaitable<LogIndex>
   /** no reply: the first is slow. 0.7.0 lacks it */
   timedQueries(argument: TimedQueriesRequest, context: RpcContext): Awaitable<CallsReply>
-  leader(context: RpcContext): Awaitable<LeaderTold>
-  members(context: RpcContext): Awaitable<MembersTold>
+  leader(context: RpcContext): Awaitable<LeaderReply>
+  members(context: RpcContext): Awaitable<MembersReply>
   /** begins a new group, which has this member alone */
   found(context: RpcContext): Awaitable<Refusal>
   /** asks the leader */

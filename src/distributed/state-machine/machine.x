@@ -9,8 +9,8 @@ const BATCH_CALLS = 1024;
 
 typedef string refusal<64>;
 
-struct leader_told { string address<64>; unsigned port; };
-struct member_told {
+struct leader_reply { string address<64>; unsigned port; };
+struct member_info {
   hyper id;
   string name<63>;
   string address<64>;
@@ -21,7 +21,7 @@ struct member_told {
   bool silent;
 };
 enum member_stage { ALONE = 0, WAITING = 1, FOLLOWING = 2, LEADING = 3 };
-struct members_told {
+struct members_reply {
   hyper cluster;
   hyper self;
   string name<63>;
@@ -29,12 +29,12 @@ struct members_told {
   unsigned port;
   member_stage stage;
   unsigned hyper term;                        /* @number */
-  member_told members<64>;
+  member_info members<64>;
   string witness<255>;
   bool witness_silent;
 };
-enum member_wish { ADD_MEMBER = 0, REMOVE_MEMBER = 1, LEAD_NEXT = 2, SET_WITNESS = 3 };
-struct member_request { member_wish wish; string name<63>; string address<255>; unsigned port; };
+enum member_action { ADD_MEMBER = 0, REMOVE_MEMBER = 1, TRANSFER_LEADERSHIP = 2, SET_WITNESS = 3 };
+struct member_request { member_action wish; string name<63>; string address<255>; unsigned port; };
 
 /** What a member runs. */
 struct describe_reply {
@@ -43,7 +43,7 @@ struct describe_reply {
   bool may_found;                             /* it is the first of the members that it lists, or has yet to find out */
   string fault<REASON_BYTES>;                 /* why its state or version keeps it from serving; empty if nothing does */
   string founding<REASON_BYTES>;              /* what it waits for before its group begins; empty if nothing */
-  members_told group;
+  members_reply group;
 };
 
 /** The definition that a client has. Every call carries it. */
@@ -155,8 +155,8 @@ program MACHINE {
     void MACHINE_CANCEL_WAIT(wait_number) = 10;                   /* @idempotent on the connection of the wait */
     log_index MACHINE_STOPPING(stopping_request) = 12;            /* @idempotent compares the states now; 0 if not. 0.7.0 lacks it */
     calls_reply MACHINE_TIMED_QUERIES(timed_queries_request) = 13; /* @idempotent no reply: the first is slow. 0.7.0 lacks it */
-    leader_told MACHINE_LEADER(void) = 18;                        /* @idempotent */
-    members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */
+    leader_reply MACHINE_LEADER(void) = 18;                       /* @idempotent */
+    members_reply MACHINE_MEMBERS(void) = 19;                     /* @idempotent */
     refusal MACHINE_FOUND(void) = 20;                             /* begins a new group, which has this member alone */
     refusal MACHINE_CHANGE_MEMBERS(member_request) = 21;          /* asks the leader */
     save_reply MACHINE_SAVE(save_request) = 22;                   /* asks the leader for one part of a backup */

@@ -8,7 +8,7 @@ import type { Survivor } from '../../campaign/recovery.ts'
 import { Group } from '../../store/client/group.ts'
 import { linkToLeader } from '../client/link.ts'
 import type { StateMachine } from '../definition.ts'
-import type { MemberTold } from '../machine-types.ts'
+import type { MemberInfo } from '../machine-types.ts'
 import { type StateMachineMember, startStateMachine } from '../member/start.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 
@@ -100,7 +100,7 @@ export class SimulatedMembers {
   /** Tries a change until it is done. */
   private async insist(
     operator: NodeHost,
-    change: (group: Group, members: readonly MemberTold[]) => Promise<void>,
+    change: (group: Group, members: readonly MemberInfo[]) => Promise<void>,
   ): Promise<void> {
     const endpoints = MEMBERS.map(name => ({ address: this.addressOf(name), port: STATE_MACHINE_PORT }))
     for (;;) {

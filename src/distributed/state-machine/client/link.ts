@@ -5,7 +5,7 @@ import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { LeaderLink } from '../../store/client/leader-link.ts'
 import { OUT_OF_REACH, REACH_LEADER } from '../../store/client/leaderless.ts'
-import { type DescribeReply, MachineV1Client, MemberStage, type MembersTold } from '../machine-types.ts'
+import { type DescribeReply, MachineV1Client, MemberStage, type MembersReply } from '../machine-types.ts'
 import { describeMember, errorOf } from '../refusal.ts'
 
 /** First and longest time for one address to accept a connection, in ms. It doubles with each round. */
@@ -23,7 +23,7 @@ class MachineApi extends MachineV1Client {
     this.describeAt = endpoint => describeMember(rpc, name, endpoint)
   }
 
-  override async members(): Promise<MembersTold> {
+  override async members(): Promise<MembersReply> {
     return (await this.describeAt()).group
   }
 }

@@ -9,7 +9,7 @@ import type { MemberAddress } from '../../store/client/identity.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { formatEndpoint } from '../addresses.ts'
 import { withoutProcedure } from '../client/failure.ts'
-import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
+import { type DescribeReply, MachineV1Client, MemberAction, MemberStage } from '../machine-types.ts'
 import { describeMember, messageWithHint } from '../refusal.ts'
 import { machineGroupWording } from '../wording.ts'
 import type { Peers } from './peers.ts'
@@ -124,7 +124,7 @@ export class Bootstrap {
   }
 
   private async join(leader: MemberAddress): Promise<void> {
-    const request = { wish: MemberWish.ADD_MEMBER, name: '', ...this.own! }
+    const request = { wish: MemberAction.ADD_MEMBER, name: '', ...this.own! }
     const refusal = await this.options.peers.ask(leader, rpc =>
       new MachineV1Client(rpc).changeMembers(request),
     )
