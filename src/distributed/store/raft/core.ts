@@ -277,7 +277,7 @@ export class Raft {
       case RaftKind.RAFT_TIMEOUT_NOW:
         if (this.isFromLeader(from, term) && this.mayLead) this.campaign(now, true)
         return
-      case RaftKind.RAFT_WHOLE:
+      case RaftKind.RAFT_RECOVERED:
         if (this.isFromLeader(from, term) && body.forgot === this.self.forgot) this.heal(term, from)
         return
       default:

@@ -201,7 +201,7 @@ export class Leader {
   private heal({ id, match, completeAt, forgot }: RaftPeer): void {
     // A member that still has its vote needs only this leader's log, which has all committed entries.
     const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
-    if (reached >= completeAt) this.self.send(id, { kind: RaftKind.RAFT_WHOLE, forgot })
+    if (reached >= completeAt) this.self.send(id, { kind: RaftKind.RAFT_RECOVERED, forgot })
   }
 
   private countRounds(): void {

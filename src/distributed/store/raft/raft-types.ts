@@ -85,7 +85,7 @@ export const RaftKind = {
   /** the leader wants this member to take over */
   RAFT_TIMEOUT_NOW: 6,
   /** the member has all again that it may have forgotten */
-  RAFT_WHOLE: 7,
+  RAFT_RECOVERED: 7,
 } as const
 export type RaftKind = (typeof RaftKind)[keyof typeof RaftKind]
 export const raftKindXdr: XdrCodec<RaftKind> = xdr.enum(RaftKind)
@@ -138,7 +138,7 @@ export const appendedXdr: XdrCodec<Appended> = xdr.struct(() => ({
   forgot: xdr.uint,
 }))
 
-/** - RAFT_WHOLE: as the member said */
+/** - RAFT_RECOVERED: as the member said */
 export type RaftBody =
   | { readonly kind: typeof RaftKind.RAFT_PRE_VOTE; readonly preVote: AskVote }
   | { readonly kind: typeof RaftKind.RAFT_PRE_VOTED; readonly preVoted: boolean }
@@ -147,7 +147,7 @@ export type RaftBody =
   | { readonly kind: typeof RaftKind.RAFT_APPEND; readonly append: Append }
   | { readonly kind: typeof RaftKind.RAFT_APPENDED; readonly appended: Appended }
   | { readonly kind: typeof RaftKind.RAFT_TIMEOUT_NOW }
-  | { readonly kind: typeof RaftKind.RAFT_WHOLE; readonly forgot: number }
+  | { readonly kind: typeof RaftKind.RAFT_RECOVERED; readonly forgot: number }
 export const raftBodyXdr: XdrCodec<RaftBody> = xdr.union('kind', raftKindXdr, () => ({
   [RaftKind.RAFT_PRE_VOTE]: { preVote: askVoteXdr },
   [RaftKind.RAFT_PRE_VOTED]: { preVoted: xdr.bool },
@@ -156,7 +156,7 @@ export const raftBodyXdr: XdrCodec<RaftBody> = xdr.union('kind', raftKindXdr, ()
   [RaftKind.RAFT_APPEND]: { append: appendXdr },
   [RaftKind.RAFT_APPENDED]: { appended: appendedXdr },
   [RaftKind.RAFT_TIMEOUT_NOW]: {},
-  [RaftKind.RAFT_WHOLE]: { forgot: xdr.uint },
+  [RaftKind.RAFT_RECOVERED]: { forgot: xdr.uint },
 }))
 
 /** A message from one member to another. */
@@ -222,7 +222,7 @@ export const ReceiveStatus = {
   NOT_A_MEMBER: 2,
   OUT_OF_ORDER: 3,
   /** of a snapshot */
-  HAS_ALL: 4,
+  SNAPSHOT_COMPLETE: 4,
 } as const
 export type ReceiveStatus = (typeof ReceiveStatus)[keyof typeof ReceiveStatus]
 export const receiveStatusXdr: XdrCodec<ReceiveStatus> = xdr.enum(ReceiveStatus)

@@ -41,7 +41,7 @@ enum raft_kind {
   RAFT_VOTE = 2, RAFT_VOTED = 3,
   RAFT_APPEND = 4, RAFT_APPENDED = 5,         /* without entries: a heartbeat */
   RAFT_TIMEOUT_NOW = 6,                       /* the leader wants this member to take over */
-  RAFT_WHOLE = 7                              /* the member has all again that it may have forgotten */
+  RAFT_RECOVERED = 7                          /* the member has all again that it may have forgotten */
 };
 
 struct ask_vote {
@@ -72,7 +72,7 @@ case RAFT_VOTED: bool voted;
 case RAFT_APPEND: append append;
 case RAFT_APPENDED: appended appended;
 case RAFT_TIMEOUT_NOW: void;
-case RAFT_WHOLE: unsigned forgot;             /* as the member said */
+case RAFT_RECOVERED: unsigned forgot;         /* as the member said */
 };
 
 /** A message from one member to another. */
@@ -105,7 +105,7 @@ struct snapshot_chunk {
 
 enum receive_status {
   RECEIVED = 0, OTHER_CLUSTER = 1, NOT_A_MEMBER = 2, OUT_OF_ORDER = 3,
-  HAS_ALL = 4                                 /* of a snapshot */
+  SNAPSHOT_COMPLETE = 4                       /* of a snapshot */
 };
 struct batch_reply { receive_status status; raft_message messages<1024>; };  /* messages for the caller */
 

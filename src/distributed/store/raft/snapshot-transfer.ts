@@ -41,7 +41,9 @@ export async function sendSnapshot(
     if (status !== ReceiveStatus.RECEIVED) break
   }
   if (status === ReceiveStatus.RECEIVED) status = await send(NOTHING, false, true)
-  return status === ReceiveStatus.RECEIVED || status === ReceiveStatus.HAS_ALL ? snapshot.index : null
+  return status === ReceiveStatus.RECEIVED || status === ReceiveStatus.SNAPSHOT_COMPLETE
+    ? snapshot.index
+    : null
 }
 
 /** A snapshot being received: it yields the parts as they arrive. */

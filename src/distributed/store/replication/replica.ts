@@ -364,7 +364,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     if (this.isOther(cluster)) return ReceiveStatus.OTHER_CLUSTER
     if (this.isClosed || to !== this.self.id) return ReceiveStatus.OUT_OF_ORDER
     if (!this.log.takesSnapshot(from, term, index))
-      return index <= this.log.committedIndex ? ReceiveStatus.HAS_ALL : ReceiveStatus.OUT_OF_ORDER
+      return index <= this.log.committedIndex ? ReceiveStatus.SNAPSHOT_COMPLETE : ReceiveStatus.OUT_OF_ORDER
     if (number === 0) this.take(chunk)
     const { intake } = this
     if (intake === null || !intake.isOf(chunk) || !(await intake.add(chunk)))
