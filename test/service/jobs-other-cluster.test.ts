@@ -9,7 +9,7 @@ import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import type { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
 import { connectJobs } from '../../src/features/cluster/service/jobs/client.ts'
-import type { Offer } from '../../src/features/cluster/service/jobs/jobs-types.ts'
+import type { ResourceOffer } from '../../src/features/cluster/service/jobs/jobs-types.ts'
 import { JobPeers } from '../../src/features/cluster/service/jobs/peers.ts'
 import { JobServer } from '../../src/features/cluster/service/jobs/server.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
@@ -37,7 +37,7 @@ it('clients and peers refuse it, and follow a restored store', async () => {
   await serve(own, 'shop')
   const jobs = await connectJobs(host, place)
   const peers = new JobPeers(host, async () => ({ name: 'shop', store: id, predecessors: [] }))
-  const askPeer = () => peers.ask(place as Offer, peer => peer.survey(0n))
+  const askPeer = () => peers.ask(place as ResourceOffer, peer => peer.survey(0n))
   expect(await askPeer()).toMatchObject({ isDone: true })
   for (const [store, cluster] of [
     [other, 'shop'],

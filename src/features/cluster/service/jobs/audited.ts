@@ -4,7 +4,7 @@ import { auditedCalls } from '../../../../distributed/trust/audit/audited-calls.
 import { shortText } from '../../../../node/control/signing/control-actions.ts'
 import type { StackError } from '../../../../stack/base/errors.ts'
 import type { AuditDetail } from '../../../../stack/transport/audit.ts'
-import { jobsV1Procedures, type Order, type Submitted } from './jobs-types.ts'
+import { jobsV1Procedures, type Order, type SubmitReply } from './jobs-types.ts'
 
 /** Arguments and the values of variables may be secret, so only their number and names are shown. */
 const orderDetail = ({ name, command, files, environment, nodes }: Order): AuditDetail => ({
@@ -21,7 +21,7 @@ const refusal = ({ code, message, hint = '' }: StackError): unknown => ({
   refusal: { code, message: shortText(message), hint: shortText(hint) },
 })
 
-const outcome = (result: Submitted, entry: number) => ({
+const outcome = (result: SubmitReply, entry: number) => ({
   action: 'jobs.accepted',
   detail: { entry, job: Number((result as { id: bigint }).id) },
 })

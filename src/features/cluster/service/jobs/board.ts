@@ -2,7 +2,14 @@
 import type { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
 import { hasJobEnded } from './job.ts'
-import { type Job, jobXdr, type Offer, offerXdr, storedPastsXdr, type TaskPast } from './jobs-types.ts'
+import {
+  type Job,
+  jobXdr,
+  type ResourceOffer,
+  resourceOfferXdr,
+  storedHistoriesXdr,
+  type TaskHistory,
+} from './jobs-types.ts'
 
 /** Job IDs are padded to this many digits, so that they sort correctly as text. */
 const ID_DIGITS = 12
@@ -17,11 +24,11 @@ export class JobBoard {
   readonly revisions = new Map<number, bigint>()
   /** Size of each job in the store, in bytes. */
   readonly bytes = new Map<number, number>()
-  readonly offers = new Map<string, Offer>()
+  readonly offers = new Map<string, ResourceOffer>()
   /** Revision of each offer's last change. */
   readonly offerRevisions = new Map<string, bigint>()
   /** The pasts of tasks, for each job that had a restart. */
-  readonly pasts = new Map<number, readonly TaskPast[]>()
+  readonly pasts = new Map<number, readonly TaskHistory[]>()
   /** The job of each submitter's key, with the revision of that entry. */
   readonly requests = new Map<string, { readonly id: number; readonly revision: bigint }>()
   private readonly xdr: XdrBytes
@@ -50,7 +57,9 @@ export class JobBoard {
   }
 
   /** The offers of those members that are in the cluster, by name. */
-  offersOf(members: readonly { readonly name: string; readonly incarnation: bigint }[]): Map<string, Offer> {
+  offersOf(
+    members: readonly { readonly name: string; readonly incarnation: bigint }[],
+  ): Map<string, ResourceOffer> {
     const live = members.filter(({ name, incarnation }) => this.offers.get(name)?.incarnation === incarnation)
     return new Map(live.map(({ name }) => [name, this.offers.get(name)!]))
   }
@@ -85,12 +94,12 @@ export class JobBoard {
         else this.requests.set(name, { id: Number(Buffer.from(value).toString()), revision })
       } else if (kind === 'pasts') {
         if (value === null) this.pasts.delete(Number(name))
-        else this.pasts.set(Number(name), this.xdr.decode(storedPastsXdr, value).pasts)
+        else this.pasts.set(Number(name), this.xdr.decode(storedHistoriesXdr, value).pasts)
       } else if (kind === 'offer') {
         this.offers.delete(name)
         this.offerRevisions.delete(name)
         if (value === null) return
-        this.offers.set(name, this.xdr.decode(offerXdr, value))
+        this.offers.set(name, this.xdr.decode(resourceOfferXdr, value))
         this.offerRevisions.set(name, revision)
       }
     } catch {

@@ -17,8 +17,8 @@ import {
   type File,
   JobsV1Client,
   jobsV1Procedures,
-  type OutputPiece,
-  type OutputQuestion,
+  type OutputChunk,
+  type OutputRequest,
   type Request,
   type Start,
   Stream,
@@ -412,7 +412,7 @@ export class Jobs {
   ): Promise<void> {
     for (let offset = from; ;) {
       const output = { id, task, number, stream, offset, waitMs: 0, reader: 0 }
-      const { piece: chunk } = accepted(await this.api.earlierOutput({ node, output }))
+      const { chunk } = accepted(await this.api.earlierOutput({ node, output }))
       const { bytes } = chunk
       if (bytes.length === 0) return
       await onOutput({ task, number, stream: NAMES[stream], bytes, missing: chunk.offset - offset })
@@ -430,10 +430,10 @@ export class Jobs {
     const reader = follow ? randomInt(1, READERS) : 0
     let number = 0n
     let offset = 0
-    let coming: Promise<OutputPiece>
+    let coming: Promise<OutputChunk>
     const ask = (): void => {
       const question = { id, task, number, stream, offset, waitMs, reader }
-      coming = this.api.output(question, waiting(signal)).then(answer => accepted(answer).piece)
+      coming = this.api.output(question, waiting(signal)).then(answer => accepted(answer).chunk)
       // A rejection is handled later, once the previous output is written.
       coming.catch(() => {})
     }
@@ -463,7 +463,7 @@ export class Jobs {
   /** Reads the rest of a task's earlier output, if the task restarted before all of it was read. */
   private async restBefore(
     id: number,
-    { task, stream, number, offset }: Pick<OutputQuestion, 'task' | 'stream' | 'number' | 'offset'>,
+    { task, stream, number, offset }: Pick<OutputRequest, 'task' | 'stream' | 'number' | 'offset'>,
     now: bigint,
     onOutput: (printed: Printed) => unknown,
   ): Promise<void> {

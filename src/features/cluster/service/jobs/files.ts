@@ -6,7 +6,7 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { type FilePiece, type Hash, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
+import { CHUNK_BYTES, type FileChunk, type Hash, type LocalFile } from './jobs-types.ts'
 import { FILE_BYTES_MAX, FILE_IDLE_MS } from './limits.ts'
 
 const hex = (hash: Hash): string => Buffer.from(hash).toString('hex')
@@ -59,7 +59,7 @@ export class JobFiles {
    * @throws StackError `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`; `ERR_DAMAGED` if the content does not match the hash and
    * must be resent
    */
-  put(chunk: FilePiece): Promise<number> {
+  put(chunk: FileChunk): Promise<number> {
     const name = hex(chunk.hash)
     const done = (this.turns.get(name) ?? Promise.resolve()).then(() => this.take(name, chunk))
     const turn = done.catch(() => {})
@@ -70,7 +70,7 @@ export class JobFiles {
     return done
   }
 
-  private async take(name: string, { size, offset, bytes }: FilePiece): Promise<number> {
+  private async take(name: string, { size, offset, bytes }: FileChunk): Promise<number> {
     const path = join(this.directory, name)
     const known = this.digests.get(name)
     if (known === undefined && (await sizeOf(path)) !== null) {
@@ -199,7 +199,7 @@ async function sizeOf(path: string): Promise<number | null> {
 export const readChunk = (
   path: string,
   offset: number,
-  room: Uint8Array = Buffer.allocUnsafe(PIECE_BYTES),
+  room: Uint8Array = Buffer.allocUnsafe(CHUNK_BYTES),
 ): Promise<Uint8Array> =>
   withFile(path, 'r', async file => {
     const { bytesRead } = await file.read(room, 0, room.length, offset)
@@ -215,7 +215,7 @@ export async function digestOf(path: string | null, onProgress?: (bytes: number)
   const digest = createHash('sha256')
   if (path === null) return digest
   let read = 0
-  for await (const bytes of createReadStream(path, { highWaterMark: PIECE_BYTES })) {
+  for await (const bytes of createReadStream(path, { highWaterMark: CHUNK_BYTES })) {
     digest.update(bytes as Uint8Array)
     read += (bytes as Uint8Array).length
     onProgress?.(read)

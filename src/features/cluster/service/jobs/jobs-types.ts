@@ -10,9 +10,9 @@ export const STARTS = 4096
 export const WORDS = 1024
 export const VARIABLES = 64
 /** of a file or an output, in one call */
-export const PIECE_BYTES = 262144
+export const CHUNK_BYTES = 262144
 /** jobs: those that wait or run, and those that have ended and are kept */
-export const LISTED = 1100
+export const LISTED_JOBS = 1100
 /** of a task */
 export const SETBACKS = 10
 export const SUBMITTERS = 64
@@ -165,7 +165,7 @@ export const jobXdr: XdrCodec<Job> = xdr.struct(() => ({
 }))
 
 /** The earlier starts of a task. It has a key of its own, which jobs of 0.5.0 lack. */
-export interface TaskPast {
+export interface TaskHistory {
   /** times that it went back to the queue */
   readonly restarts: number
   /** for the last of them */
@@ -177,7 +177,7 @@ export interface TaskPast {
   /** it waits until a node has all its files */
   readonly lacksFiles: boolean
 }
-export const taskPastXdr: XdrCodec<TaskPast> = xdr.struct(() => ({
+export const taskHistoryXdr: XdrCodec<TaskHistory> = xdr.struct(() => ({
   restarts: xdr.uint,
   reason: textXdr,
   setbacks: xdr.uint,
@@ -185,16 +185,16 @@ export const taskPastXdr: XdrCodec<TaskPast> = xdr.struct(() => ({
   lacksFiles: xdr.bool,
 }))
 
-export type TaskPasts = readonly TaskPast[]
-export const taskPastsXdr: XdrCodec<TaskPasts> = xdr.array(taskPastXdr, 64)
+export type TaskHistories = readonly TaskHistory[]
+export const taskHistoriesXdr: XdrCodec<TaskHistories> = xdr.array(taskHistoryXdr, 64)
 
-export type StoredPasts = { readonly format: 1; readonly pasts: TaskPasts }
-export const storedPastsXdr: XdrCodec<StoredPasts> = xdr.union('format', xdr.uint, () => ({
-  1: { pasts: taskPastsXdr },
+export type StoredHistories = { readonly format: 1; readonly pasts: TaskHistories }
+export const storedHistoriesXdr: XdrCodec<StoredHistories> = xdr.union('format', xdr.uint, () => ({
+  1: { pasts: taskHistoriesXdr },
 }))
 
 /** What a node has for jobs. */
-export interface Offer {
+export interface ResourceOffer {
   readonly address: Address
   /** all that it has: its calls come from one of them */
   readonly addresses: readonly Address[]
@@ -206,7 +206,7 @@ export interface Offer {
   /** addresses and prefixes; none: those of the cluster */
   readonly submitters: readonly Address[]
 }
-export const offerXdr: XdrCodec<Offer> = xdr.struct(() => ({
+export const resourceOfferXdr: XdrCodec<ResourceOffer> = xdr.struct(() => ({
   address: addressXdr,
   addresses: xdr.array(addressXdr, 64),
   port: xdr.uint,
@@ -241,36 +241,36 @@ export const knownJobXdr: XdrCodec<KnownJob> = xdr.struct(() => ({
   waitsFor: textXdr,
 }))
 
-export type Submitted =
+export type SubmitReply =
   { readonly isDone: true; readonly id: bigint } | { readonly isDone: false; readonly refusal: Refusal }
-export const submittedXdr: XdrCodec<Submitted> = xdr.union('isDone', xdr.bool, () => ({
+export const submitReplyXdr: XdrCodec<SubmitReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { id: xdr.uhyper },
   false: { refusal: refusalXdr },
 }))
 
-export type Cancelled = { readonly isDone: true } | { readonly isDone: false; readonly refusal: Refusal }
-export const cancelledXdr: XdrCodec<Cancelled> = xdr.union('isDone', xdr.bool, () => ({
+export type CancelReply = { readonly isDone: true } | { readonly isDone: false; readonly refusal: Refusal }
+export const cancelReplyXdr: XdrCodec<CancelReply> = xdr.union('isDone', xdr.bool, () => ({
   true: {},
   false: { refusal: refusalXdr },
 }))
 
-export interface WaitQuestion {
+export interface WaitRequest {
   readonly id: number
   /** until it has ended; then the answer is what it is */
   readonly waitMs: number
 }
-export const waitQuestionXdr: XdrCodec<WaitQuestion> = xdr.struct(() => ({
+export const waitRequestXdr: XdrCodec<WaitRequest> = xdr.struct(() => ({
   id: xdr.uhyperNumber,
   waitMs: xdr.uint,
 }))
 
 export interface SurveyedJob {
   readonly known: KnownJob
-  readonly pasts: TaskPasts
+  readonly pasts: TaskHistories
 }
 export const surveyedJobXdr: XdrCodec<SurveyedJob> = xdr.struct(() => ({
   known: knownJobXdr,
-  pasts: taskPastsXdr,
+  pasts: taskHistoriesXdr,
 }))
 
 export interface JobSurvey {
@@ -301,7 +301,7 @@ export const Stream = {
 export type Stream = (typeof Stream)[keyof typeof Stream]
 export const streamXdr: XdrCodec<Stream> = xdr.enum(Stream)
 
-export interface OutputQuestion {
+export interface OutputRequest {
   readonly id: number
   readonly task: number
   /** of the start that the offset belongs to; if there was one since, its output comes from the beginning */
@@ -313,7 +313,7 @@ export interface OutputQuestion {
   /** a number by which somebody is known who follows this output; 0: nobody does */
   readonly reader: number
 }
-export const outputQuestionXdr: XdrCodec<OutputQuestion> = xdr.struct(() => ({
+export const outputRequestXdr: XdrCodec<OutputRequest> = xdr.struct(() => ({
   id: xdr.uhyperNumber,
   task: xdr.uint,
   number: xdr.hyper,
@@ -323,7 +323,7 @@ export const outputQuestionXdr: XdrCodec<OutputQuestion> = xdr.struct(() => ({
   reader: xdr.uint,
 }))
 
-export interface OutputPiece {
+export interface OutputChunk {
   /** of the start whose output it is */
   readonly number: bigint
   /** larger than the one that was asked for if that is not kept any more */
@@ -332,7 +332,7 @@ export interface OutputPiece {
   /** the program has ended, and this is the last */
   readonly isEnd: boolean
 }
-export const outputPieceXdr: XdrCodec<OutputPiece> = xdr.struct(() => ({
+export const outputChunkXdr: XdrCodec<OutputChunk> = xdr.struct(() => ({
   number: xdr.hyper,
   offset: xdr.uhyperNumber,
   bytes: xdr.opaque(262144),
@@ -340,10 +340,10 @@ export const outputPieceXdr: XdrCodec<OutputPiece> = xdr.struct(() => ({
 }))
 
 export type OutputReply =
-  | { readonly isDone: true; readonly piece: OutputPiece }
+  | { readonly isDone: true; readonly chunk: OutputChunk }
   | { readonly isDone: false; readonly refusal: Refusal }
 export const outputReplyXdr: XdrCodec<OutputReply> = xdr.union('isDone', xdr.bool, () => ({
-  true: { piece: outputPieceXdr },
+  true: { chunk: outputChunkXdr },
   false: { refusal: refusalXdr },
 }))
 
@@ -359,12 +359,12 @@ export const startXdr: XdrCodec<Start> = xdr.struct(() => ({
   number: xdr.hyper,
 }))
 
-export interface StartsQuestion {
+export interface StartsRequest {
   readonly id: number
   /** only those of the node that is asked */
   readonly isOwn: boolean
 }
-export const startsQuestionXdr: XdrCodec<StartsQuestion> = xdr.struct(() => ({
+export const startsRequestXdr: XdrCodec<StartsRequest> = xdr.struct(() => ({
   id: xdr.uhyperNumber,
   isOwn: xdr.bool,
 }))
@@ -377,22 +377,22 @@ export const startsReplyXdr: XdrCodec<StartsReply> = xdr.union('isDone', xdr.boo
   false: { refusal: refusalXdr },
 }))
 
-export interface StartQuestion {
+export interface StartOutputRequest {
   readonly node: Name
-  readonly output: OutputQuestion
+  readonly output: OutputRequest
 }
-export const startQuestionXdr: XdrCodec<StartQuestion> = xdr.struct(() => ({
+export const startOutputRequestXdr: XdrCodec<StartOutputRequest> = xdr.struct(() => ({
   node: nameXdr,
-  output: outputQuestionXdr,
+  output: outputRequestXdr,
 }))
 
-export interface FilePiece {
+export interface FileChunk {
   readonly hash: Hash
   readonly size: number
   readonly offset: number
   readonly bytes: Uint8Array
 }
-export const filePieceXdr: XdrCodec<FilePiece> = xdr.struct(() => ({
+export const fileChunkXdr: XdrCodec<FileChunk> = xdr.struct(() => ({
   hash: hashXdr,
   size: xdr.uhyperNumber,
   offset: xdr.uhyperNumber,
@@ -400,9 +400,9 @@ export const filePieceXdr: XdrCodec<FilePiece> = xdr.struct(() => ({
 }))
 
 /** - TRUE: how much of it is there */
-export type FileKept =
+export type UploadReply =
   { readonly isDone: true; readonly next: bigint } | { readonly isDone: false; readonly refusal: Refusal }
-export const fileKeptXdr: XdrCodec<FileKept> = xdr.union('isDone', xdr.bool, () => ({
+export const uploadReplyXdr: XdrCodec<UploadReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { next: xdr.uhyper },
   false: { refusal: refusalXdr },
 }))
@@ -419,11 +419,11 @@ export const localFileXdr: XdrCodec<LocalFile> = xdr.struct(() => ({
   path: xdr.string(4096),
 }))
 
-export interface FileQuestion {
+export interface FileRequest {
   readonly hash: Hash
   readonly offset: number
 }
-export const fileQuestionXdr: XdrCodec<FileQuestion> = xdr.struct(() => ({
+export const fileRequestXdr: XdrCodec<FileRequest> = xdr.struct(() => ({
   hash: hashXdr,
   offset: xdr.uhyperNumber,
 }))
@@ -461,70 +461,70 @@ export const JOBS_V1 = 1
 
 /** The procedures of version 1 of JOBS. */
 export const jobsV1Procedures = rpcProcedures(544239109, 1, {
-  submit: [1, 'JOBS_SUBMIT', orderXdr, submittedXdr],
-  list: [2, 'JOBS_LIST', xdr.uhyper, cancelledXdr, 'idempotent'],
-  show: [3, 'JOBS_SHOW', waitQuestionXdr, cancelledXdr, 'idempotent'],
-  cancel: [4, 'JOBS_CANCEL', xdr.uhyper, cancelledXdr, 'idempotent'],
-  output: [5, 'JOBS_OUTPUT', outputQuestionXdr, outputReplyXdr, 'idempotent'],
-  put: [6, 'JOBS_PUT', filePieceXdr, fileKeptXdr, 'idempotent'],
-  get: [7, 'JOBS_GET', fileQuestionXdr, fileReplyXdr, 'idempotent'],
-  copy: [8, 'JOBS_COPY', fileXdr, fileKeptXdr, 'idempotent'],
-  request: [9, 'JOBS_REQUEST', requestXdr, submittedXdr, 'idempotent'],
-  earlier: [10, 'JOBS_EARLIER', startsQuestionXdr, startsReplyXdr, 'idempotent'],
-  earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startQuestionXdr, outputReplyXdr, 'idempotent'],
-  find: [12, 'JOBS_FIND', localFileXdr, fileKeptXdr, 'idempotent'],
+  submit: [1, 'JOBS_SUBMIT', orderXdr, submitReplyXdr],
+  list: [2, 'JOBS_LIST', xdr.uhyper, cancelReplyXdr, 'idempotent'],
+  show: [3, 'JOBS_SHOW', waitRequestXdr, cancelReplyXdr, 'idempotent'],
+  cancel: [4, 'JOBS_CANCEL', xdr.uhyper, cancelReplyXdr, 'idempotent'],
+  output: [5, 'JOBS_OUTPUT', outputRequestXdr, outputReplyXdr, 'idempotent'],
+  put: [6, 'JOBS_PUT', fileChunkXdr, uploadReplyXdr, 'idempotent'],
+  get: [7, 'JOBS_GET', fileRequestXdr, fileReplyXdr, 'idempotent'],
+  copy: [8, 'JOBS_COPY', fileXdr, uploadReplyXdr, 'idempotent'],
+  request: [9, 'JOBS_REQUEST', requestXdr, submitReplyXdr, 'idempotent'],
+  earlier: [10, 'JOBS_EARLIER', startsRequestXdr, startsReplyXdr, 'idempotent'],
+  earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startOutputRequestXdr, outputReplyXdr, 'idempotent'],
+  find: [12, 'JOBS_FIND', localFileXdr, uploadReplyXdr, 'idempotent'],
   cluster: [13, 'JOBS_CLUSTER', xdr.void, clusterReplyXdr, 'idempotent'],
   survey: [14, 'JOBS_SURVEY', xdr.uhyper, surveyReplyXdr, 'idempotent'],
-  surveyOne: [15, 'JOBS_SURVEY_ONE', waitQuestionXdr, surveyReplyXdr, 'idempotent'],
+  surveyOne: [15, 'JOBS_SURVEY_ONE', waitRequestXdr, surveyReplyXdr, 'idempotent'],
 })
 
 /** Calls version 1 of JOBS: each method is a procedure on the other side. */
 export interface JobsV1Client {
   /** refused, like the next two: only clients that are too old call them */
-  submit(argument: Order, options?: RpcCallOptions): Promise<Submitted>
-  list(argument: bigint, options?: RpcCallOptions): Promise<Cancelled>
-  show(argument: WaitQuestion, options?: RpcCallOptions): Promise<Cancelled>
-  cancel(argument: bigint, options?: RpcCallOptions): Promise<Cancelled>
-  output(argument: OutputQuestion, options?: RpcCallOptions): Promise<OutputReply>
+  submit(argument: Order, options?: RpcCallOptions): Promise<SubmitReply>
+  list(argument: bigint, options?: RpcCallOptions): Promise<CancelReply>
+  show(argument: WaitRequest, options?: RpcCallOptions): Promise<CancelReply>
+  cancel(argument: bigint, options?: RpcCallOptions): Promise<CancelReply>
+  output(argument: OutputRequest, options?: RpcCallOptions): Promise<OutputReply>
   /** without bytes it only asks how much is there */
-  put(argument: FilePiece, options?: RpcCallOptions): Promise<FileKept>
-  get(argument: FileQuestion, options?: RpcCallOptions): Promise<FileReply>
+  put(argument: FileChunk, options?: RpcCallOptions): Promise<UploadReply>
+  get(argument: FileRequest, options?: RpcCallOptions): Promise<FileReply>
   /** get it from the others */
-  copy(argument: File, options?: RpcCallOptions): Promise<FileKept>
-  request(argument: Request, options?: RpcCallOptions): Promise<Submitted>
-  earlier(argument: StartsQuestion, options?: RpcCallOptions): Promise<StartsReply>
-  earlierOutput(argument: StartQuestion, options?: RpcCallOptions): Promise<OutputReply>
+  copy(argument: File, options?: RpcCallOptions): Promise<UploadReply>
+  request(argument: Request, options?: RpcCallOptions): Promise<SubmitReply>
+  earlier(argument: StartsRequest, options?: RpcCallOptions): Promise<StartsReply>
+  earlierOutput(argument: StartOutputRequest, options?: RpcCallOptions): Promise<OutputReply>
   /** it takes what comes next of it; asked again until all is there */
-  find(argument: LocalFile, options?: RpcCallOptions): Promise<FileKept>
+  find(argument: LocalFile, options?: RpcCallOptions): Promise<UploadReply>
   cluster(options?: RpcCallOptions): Promise<ClusterReply>
   /** those with larger numbers, as many as fit; none: that was all */
   survey(argument: bigint, options?: RpcCallOptions): Promise<SurveyReply>
-  surveyOne(argument: WaitQuestion, options?: RpcCallOptions): Promise<SurveyReply>
+  surveyOne(argument: WaitRequest, options?: RpcCallOptions): Promise<SurveyReply>
 }
 export const JobsV1Client = rpcClientClass<JobsV1Client>('JobsV1Client', jobsV1Procedures)
 
 /** The methods that a server of version 1 of JOBS implements. */
 export interface JobsV1Service {
   /** refused, like the next two: only clients that are too old call them */
-  submit(argument: Order, context: RpcContext): Awaitable<Submitted>
-  list(argument: bigint, context: RpcContext): Awaitable<Cancelled>
-  show(argument: WaitQuestion, context: RpcContext): Awaitable<Cancelled>
-  cancel(argument: bigint, context: RpcContext): Awaitable<Cancelled>
-  output(argument: OutputQuestion, context: RpcContext): Awaitable<OutputReply>
+  submit(argument: Order, context: RpcContext): Awaitable<SubmitReply>
+  list(argument: bigint, context: RpcContext): Awaitable<CancelReply>
+  show(argument: WaitRequest, context: RpcContext): Awaitable<CancelReply>
+  cancel(argument: bigint, context: RpcContext): Awaitable<CancelReply>
+  output(argument: OutputRequest, context: RpcContext): Awaitable<OutputReply>
   /** without bytes it only asks how much is there */
-  put(argument: FilePiece, context: RpcContext): Awaitable<FileKept>
-  get(argument: FileQuestion, context: RpcContext): Awaitable<FileReply>
+  put(argument: FileChunk, context: RpcContext): Awaitable<UploadReply>
+  get(argument: FileRequest, context: RpcContext): Awaitable<FileReply>
   /** get it from the others */
-  copy(argument: File, context: RpcContext): Awaitable<FileKept>
-  request(argument: Request, context: RpcContext): Awaitable<Submitted>
-  earlier(argument: StartsQuestion, context: RpcContext): Awaitable<StartsReply>
-  earlierOutput(argument: StartQuestion, context: RpcContext): Awaitable<OutputReply>
+  copy(argument: File, context: RpcContext): Awaitable<UploadReply>
+  request(argument: Request, context: RpcContext): Awaitable<SubmitReply>
+  earlier(argument: StartsRequest, context: RpcContext): Awaitable<StartsReply>
+  earlierOutput(argument: StartOutputRequest, context: RpcContext): Awaitable<OutputReply>
   /** it takes what comes next of it; asked again until all is there */
-  find(argument: LocalFile, context: RpcContext): Awaitable<FileKept>
+  find(argument: LocalFile, context: RpcContext): Awaitable<UploadReply>
   cluster(context: RpcContext): Awaitable<ClusterReply>
   /** those with larger numbers, as many as fit; none: that was all */
   survey(argument: bigint, context: RpcContext): Awaitable<SurveyReply>
-  surveyOne(argument: WaitQuestion, context: RpcContext): Awaitable<SurveyReply>
+  surveyOne(argument: WaitRequest, context: RpcContext): Awaitable<SurveyReply>
 }
 /** The dispatch table of version 1 of JOBS, to be registered with a server. */
 export function jobsV1Service(service: JobsV1Service): RpcService {

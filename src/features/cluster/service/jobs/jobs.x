@@ -8,8 +8,8 @@ const FILES = 64;
 const STARTS = 4096;
 const WORDS = 1024;
 const VARIABLES = 64;
-const PIECE_BYTES = 262144;                   /* of a file or an output, in one call */
-const LISTED = 1100;                          /* jobs: those that wait or run, and those that have ended and are kept */
+const CHUNK_BYTES = 262144;                   /* of a file or an output, in one call */
+const LISTED_JOBS = 1100;                     /* jobs: those that wait or run, and those that have ended and are kept */
 const SETBACKS = 10;                          /* of a task */
 const SUBMITTERS = 64;
 const ADDRESSES = 64;                         /* of a node */
@@ -69,18 +69,18 @@ struct job {
 };
 
 /** The earlier starts of a task. It has a key of its own, which jobs of 0.5.0 lack. */
-struct task_past {
+struct task_history {
   unsigned restarts;                          /* times that it went back to the queue */
   text reason;                                /* for the last of them */
   unsigned setbacks;                          /* starts that failed through the trouble of a live node */
   name troubled<SETBACKS>;                    /* the node of each start that lacked room or files */
   bool lacks_files;                           /* it waits until a node has all its files */
 };
-typedef task_past task_pasts<TASKS>;
-union stored_pasts switch (unsigned format) { case 1: task_pasts pasts; };
+typedef task_history task_histories<TASKS>;
+union stored_histories switch (unsigned format) { case 1: task_histories pasts; };
 
 /** What a node has for jobs. */
-struct offer {
+struct resource_offer {
   address address;
   address addresses<ADDRESSES>;               /* all that it has: its calls come from one of them */
   unsigned port;
@@ -99,27 +99,27 @@ struct known_job {
   text waits_for;                             /* empty if it does not wait */
 };
 
-union submitted switch (bool is_done) { 
+union submit_reply switch (bool is_done) { 
   case TRUE: unsigned hyper id;
   case FALSE: refusal refusal;
 };
-union cancelled switch (bool is_done) { case TRUE: void; case FALSE: refusal refusal; };
+union cancel_reply switch (bool is_done) { case TRUE: void; case FALSE: refusal refusal; };
 
-struct wait_question {
+struct wait_request {
   unsigned hyper id;                          /* @number */
   unsigned wait_ms;                           /* until it has ended; then the answer is what it is */
 };
 
-struct surveyed_job { known_job known; task_pasts pasts; };
+struct surveyed_job { known_job known; task_histories pasts; };
 struct job_survey {
-  surveyed_job jobs<LISTED>;
+  surveyed_job jobs<LISTED_JOBS>;
   bool may_be_old;                            /* the node could not compare its copy with the store */
   name unhealthy<256>;                        /* nodes that take no tasks now */
 };
 union survey_reply switch (bool is_done) { case TRUE: job_survey survey; case FALSE: refusal refusal; };
 
 enum stream { STDOUT = 0, STDERR = 1 };
-struct output_question {
+struct output_request {
   unsigned hyper id;                          /* @number */
   unsigned task;
   hyper number;                               /* of the start that the offset belongs to; if there was one since, its output comes from the beginning */
@@ -128,34 +128,34 @@ struct output_question {
   unsigned wait_ms;                           /* for more */
   unsigned reader;                            /* a number by which somebody is known who follows this output; 0: nobody does */
 };
-struct output_piece {
+struct output_chunk {
   hyper number;                               /* of the start whose output it is */
   unsigned hyper offset;                      /* @number larger than the one that was asked for if that is not kept any more */
-  opaque bytes<PIECE_BYTES>;
+  opaque bytes<CHUNK_BYTES>;
   bool is_end;                                /* the program has ended, and this is the last */
 };
-union output_reply switch (bool is_done) { case TRUE: output_piece piece; case FALSE: refusal refusal; };
+union output_reply switch (bool is_done) { case TRUE: output_chunk chunk; case FALSE: refusal refusal; };
 
 /** One start of a task whose output is kept, though there was a later one. */
 struct start { unsigned task; name node; hyper number; };
-struct starts_question { unsigned hyper id; /* @number */ bool is_own; /* only those of the node that is asked */ };
+struct starts_request { unsigned hyper id; /* @number */ bool is_own; /* only those of the node that is asked */ };
 union starts_reply switch (bool is_done) { case TRUE: start starts<STARTS>; case FALSE: refusal refusal; };
-struct start_question { name node; output_question output; };
+struct start_output_request { name node; output_request output; };
 
-struct file_piece {
+struct file_chunk {
   hash hash;
   unsigned hyper size;                        /* @number */
   unsigned hyper offset;                      /* @number */
-  opaque bytes<PIECE_BYTES>;
+  opaque bytes<CHUNK_BYTES>;
 };
-union file_kept switch (bool is_done) { 
+union upload_reply switch (bool is_done) { 
   case TRUE: unsigned hyper next;             /* how much of it is there */
   case FALSE: refusal refusal;
 };
 /** A file that the node finds itself: both are on the same machine. */
 struct local_file { hash hash; unsigned hyper size; /* @number */ string path<4096>; };
-struct file_question { hash hash; unsigned hyper offset; /* @number */ };
-union file_reply switch (bool is_done) { case TRUE: opaque bytes<PIECE_BYTES>; case FALSE: refusal refusal; };
+struct file_request { hash hash; unsigned hyper offset; /* @number */ };
+union file_reply switch (bool is_done) { case TRUE: opaque bytes<CHUNK_BYTES>; case FALSE: refusal refusal; };
 
 /** A node's cluster: its name, the id of its store, and the stores that this one succeeds. */
 struct job_cluster { name name; hyper store; hyper predecessors<64>; };
@@ -163,20 +163,20 @@ union cluster_reply switch (bool is_done) { case TRUE: job_cluster cluster; case
 
 program JOBS {
   version JOBS_V1 {
-    submitted JOBS_SUBMIT(order) = 1;         /* refused, like the next two: only clients that are too old call them */
-    cancelled JOBS_LIST(unsigned hyper) = 2;  /* @idempotent */
-    cancelled JOBS_SHOW(wait_question) = 3;   /* @idempotent */
-    cancelled JOBS_CANCEL(unsigned hyper) = 4; /* @idempotent */
-    output_reply JOBS_OUTPUT(output_question) = 5; /* @idempotent */
-    file_kept JOBS_PUT(file_piece) = 6;       /* @idempotent without bytes it only asks how much is there */
-    file_reply JOBS_GET(file_question) = 7;    /* @idempotent */
-    file_kept JOBS_COPY(file) = 8;            /* @idempotent get it from the others */
-    submitted JOBS_REQUEST(request) = 9;      /* @idempotent */
-    starts_reply JOBS_EARLIER(starts_question) = 10; /* @idempotent */
-    output_reply JOBS_EARLIER_OUTPUT(start_question) = 11; /* @idempotent */
-    file_kept JOBS_FIND(local_file) = 12;     /* @idempotent it takes what comes next of it; asked again until all is there */
+    submit_reply JOBS_SUBMIT(order) = 1;      /* refused, like the next two: only clients that are too old call them */
+    cancel_reply JOBS_LIST(unsigned hyper) = 2; /* @idempotent */
+    cancel_reply JOBS_SHOW(wait_request) = 3; /* @idempotent */
+    cancel_reply JOBS_CANCEL(unsigned hyper) = 4; /* @idempotent */
+    output_reply JOBS_OUTPUT(output_request) = 5; /* @idempotent */
+    upload_reply JOBS_PUT(file_chunk) = 6;    /* @idempotent without bytes it only asks how much is there */
+    file_reply JOBS_GET(file_request) = 7;     /* @idempotent */
+    upload_reply JOBS_COPY(file) = 8;         /* @idempotent get it from the others */
+    submit_reply JOBS_REQUEST(request) = 9;   /* @idempotent */
+    starts_reply JOBS_EARLIER(starts_request) = 10; /* @idempotent */
+    output_reply JOBS_EARLIER_OUTPUT(start_output_request) = 11; /* @idempotent */
+    upload_reply JOBS_FIND(local_file) = 12;  /* @idempotent it takes what comes next of it; asked again until all is there */
     cluster_reply JOBS_CLUSTER(void) = 13;     /* @idempotent */
     survey_reply JOBS_SURVEY(unsigned hyper) = 14; /* @idempotent those with larger numbers, as many as fit; none: that was all */
-    survey_reply JOBS_SURVEY_ONE(wait_question) = 15; /* @idempotent */
+    survey_reply JOBS_SURVEY_ONE(wait_request) = 15; /* @idempotent */
   } = 1;
 } = 0x20706e05;

@@ -6,12 +6,12 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { OUTPUT_LOST } from './job.ts'
 import {
   type Start as JobStart,
-  type Offer,
-  type OutputPiece,
-  type OutputQuestion,
+  type OutputChunk,
+  type OutputRequest,
+  type ResourceOffer,
   STARTS,
-  type StartQuestion,
-  type StartsQuestion,
+  type StartOutputRequest,
+  type StartsRequest,
   TaskState,
 } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
@@ -39,7 +39,7 @@ export class JobLogs {
     this.peers = peers
   }
 
-  async output(question: OutputQuestion, context: RpcContext): Promise<OutputPiece> {
+  async output(question: OutputRequest, context: RpcContext): Promise<OutputChunk> {
     const { id, task: index, waitMs } = question
     if (waitMs > 0) context.stepAside()
     // The caller may have seen a later start at another node.
@@ -72,15 +72,15 @@ export class JobLogs {
   }
 
   /** @returns null if the node does not answer */
-  private async fromPeer(node: string, question: OutputQuestion): Promise<OutputPiece | null> {
+  private async fromPeer(node: string, question: OutputRequest): Promise<OutputChunk | null> {
     const there = this.view.offers.get(node)
     const answer =
       there && (await this.peers.ask(there, peer => peer.output(question)).catch(() => undefined))
-    return answer === undefined ? null : accepted(answer).piece
+    return answer === undefined ? null : accepted(answer).chunk
   }
 
   /** Reads from this node's disk. A task is reported as ended only after all its output is there. */
-  private async stored(question: OutputQuestion, nothing: OutputPiece): Promise<OutputPiece> {
+  private async stored(question: OutputRequest, nothing: OutputChunk): Promise<OutputChunk> {
     const { id, task, stream, reader } = question
     const { number, offset, isEnd: isOver } = nothing
     const start = { id, task, number }
@@ -97,7 +97,7 @@ export class JobLogs {
     return { ...printed, number, isEnd: printed.isEnd && isOver }
   }
 
-  async earlier({ id, isOwn }: StartsQuestion): Promise<JobStart[]> {
+  async earlier({ id, isOwn }: StartsRequest): Promise<JobStart[]> {
     const { tasks } = (await this.view.find(Number(id))).job
     const { node } = this
     const found: JobStart[] = (await this.outputs.starts(Number(id)))
@@ -105,7 +105,7 @@ export class JobLogs {
       .map(({ task, number }) => ({ task, node, number }))
     if (isOwn) return found
     // Ignore a node that fails: it has died, or does not support this request.
-    const ask = async (offer: Offer): Promise<readonly JobStart[]> =>
+    const ask = async (offer: ResourceOffer): Promise<readonly JobStart[]> =>
       accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
     const others = await Promise.all(this.view.others.map(offer => ask(offer).catch(() => [])))
     return [...found, ...others.flat()]
@@ -113,12 +113,12 @@ export class JobLogs {
       .slice(-STARTS)
   }
 
-  async earlierOutput({ node, output }: StartQuestion): Promise<OutputPiece> {
+  async earlierOutput({ node, output }: StartOutputRequest): Promise<OutputChunk> {
     const { id, task, number, stream, offset } = output
     if (node === this.node)
       return { number, ...(await this.outputs.read({ id, task, number }, stream, offset)) }
     const there = this.view.offers.get(node)
     if (there === undefined) throw new StackError('ERR_NOT_FOUND', `${node} does not answer`)
-    return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).piece
+    return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).chunk
   }
 }

@@ -5,7 +5,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import type { LeaseTime } from '../../../../distributed/store/lease/lease.ts'
 import type { JobBoard } from './board.ts'
 import type { TaskEnd } from './job.ts'
-import type { Offer, Order } from './jobs-types.ts'
+import type { Order, ResourceOffer } from './jobs-types.ts'
 
 /** The information that a program gets about its job. */
 export interface Launch {
@@ -51,7 +51,7 @@ export interface JobNodeOptions {
   /** A node's `runtime`. */
   readonly time: LeaseTime & { readonly wallMs: () => number }
   readonly runner: TaskRunner
-  readonly offer: Omit<Offer, 'incarnation'>
+  readonly offer: Omit<ResourceOffer, 'incarnation'>
   readonly onEvent?: (level: 'info' | 'warn' | 'error', name: string, text: string) => void
 }
 

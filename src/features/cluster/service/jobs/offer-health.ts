@@ -1,6 +1,6 @@
 /** The stored offer has no field for health: an unhealthy node offers no CPUs. Only this file relies on that. */
-import type { Offer } from './jobs-types.ts'
+import type { ResourceOffer } from './jobs-types.ts'
 
-export const asUnhealthy = <T extends Pick<Offer, 'cpus'>>(offer: T): T => ({ ...offer, cpus: 0 })
+export const asUnhealthy = <T extends Pick<ResourceOffer, 'cpus'>>(offer: T): T => ({ ...offer, cpus: 0 })
 
-export const isHealthy = ({ cpus }: Offer): boolean => cpus > 0
+export const isHealthy = ({ cpus }: ResourceOffer): boolean => cpus > 0

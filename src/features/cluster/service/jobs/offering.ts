@@ -8,7 +8,7 @@ import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import { OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
 import { backoff } from '../../../../stack/base/delay.ts'
-import { offerXdr } from './jobs-types.ts'
+import { resourceOfferXdr } from './jobs-types.ts'
 import { CHECK_MS, REST_MS, REST_MS_MAX } from './limits.ts'
 import type { JobNodeContext } from './node-context.ts'
 import { asUnhealthy } from './offer-health.ts'
@@ -100,7 +100,7 @@ export class Offering {
     try {
       const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {
         if (isWithdrawn) return doIf(store, [], [remove(key), remove(troubleKey)])
-        const value = xdr.encode(offerXdr, {
+        const value = xdr.encode(resourceOfferXdr, {
           ...(problem === null ? offer : asUnhealthy(offer)),
           incarnation,
         })

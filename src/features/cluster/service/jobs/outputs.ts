@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { chmod, lstat, mkdir, open, readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { PIECE_BYTES, Stream } from './jobs-types.ts'
+import { CHUNK_BYTES, Stream } from './jobs-types.ts'
 import { EARLIER_MAX, SEGMENT_BYTES } from './limits.ts'
 
 /** One start (run) of a task. A task that is retried has several. */
@@ -139,7 +139,7 @@ export class Outputs {
     const segment = Math.floor(offset / SEGMENT_BYTES)
     const bytes = await readAt(join(path, name + segment), offset % SEGMENT_BYTES)
     const isLast = segment >= Math.max(...segments)
-    if (bytes !== null) return { offset, bytes, isEnd: isLast && bytes.length < PIECE_BYTES }
+    if (bytes !== null) return { offset, bytes, isEnd: isLast && bytes.length < CHUNK_BYTES }
     if (isLast) return { offset, bytes: new Uint8Array(0), isEnd: true }
     // The file was removed, to make room for later output. The caller sees the gap in the offsets.
     return this.read(start, stream, (segment + 1) * SEGMENT_BYTES)
@@ -187,7 +187,7 @@ async function readAt(path: string, offset: number): Promise<Uint8Array | null> 
   })
   if (file === null) return null
   try {
-    const bytes = Buffer.allocUnsafe(PIECE_BYTES)
+    const bytes = Buffer.allocUnsafe(CHUNK_BYTES)
     const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)
     return bytes.subarray(0, bytesRead)
   } finally {

@@ -4,7 +4,14 @@ import { checkedClient } from '../../../../distributed/rpc/client/checked-client
 import type { RpcClient, SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { type File, type Hash, type JobCluster, JobsV1Client, type Offer, PIECE_BYTES } from './jobs-types.ts'
+import {
+  CHUNK_BYTES,
+  type File,
+  type Hash,
+  type JobCluster,
+  JobsV1Client,
+  type ResourceOffer,
+} from './jobs-types.ts'
 import { CHUNKS_IN_FLIGHT } from './limits.ts'
 import { clusterOf, otherCluster } from './own-cluster.ts'
 import { accepted } from './refusals.ts'
@@ -30,7 +37,7 @@ export class JobPeers {
   }
 
   /** @throws StackError if the peer is unreachable, or belongs to another cluster; any error from `action` */
-  async ask<T>({ address, port }: Offer, action: (peer: JobsV1Client) => Promise<T>): Promise<T> {
+  async ask<T>({ address, port }: ResourceOffer, action: (peer: JobsV1Client) => Promise<T>): Promise<T> {
     const key = `${address} ${port}`
     let client = this.clients.get(key)
     if (client === undefined) {
@@ -58,7 +65,7 @@ export class JobPeers {
    * @throws MissingFile; the error of `put` if this node cannot store the file
    */
   async fetch(
-    offers: readonly Offer[],
+    offers: readonly ResourceOffer[],
     { name, hash, size }: File,
     put: (offset: number, bytes: Uint8Array) => Promise<number>,
   ): Promise<void> {
@@ -91,7 +98,7 @@ export class JobPeers {
 
 /** Fetches several consecutive pieces as one buffer, since one large write is faster. */
 function chunksOf(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
-  const offsets = Array.from({ length: CHUNKS_IN_FLIGHT }, (_, at) => from + at * PIECE_BYTES)
+  const offsets = Array.from({ length: CHUNKS_IN_FLIGHT }, (_, at) => from + at * CHUNK_BYTES)
   const chunks = Promise.all(
     offsets
       .filter(offset => offset < size)

@@ -5,7 +5,7 @@
 import { counted } from '../../../../stack/base/text/counted.ts'
 import { mayRun } from './access.ts'
 import { hasJobEnded, taskPlaced } from './job.ts'
-import { type Job, type Offer, type Order, type TaskPast, TaskState } from './jobs-types.ts'
+import { type Job, type Order, type ResourceOffer, type TaskHistory, TaskState } from './jobs-types.ts'
 import { ENDED_JOBS_MAX } from './limits.ts'
 import { isHealthy } from './offer-health.ts'
 import { afterLoss, isAvoided, type JobHistory, lacksFiles } from './restarts.ts'
@@ -19,9 +19,9 @@ export interface LiveMember {
 export interface Situation {
   /** Jobs by number. */
   readonly jobs: ReadonlyMap<number, Job>
-  readonly pasts: ReadonlyMap<number, readonly TaskPast[]>
+  readonly pasts: ReadonlyMap<number, readonly TaskHistory[]>
   /** Offers by member name. */
-  readonly offers: ReadonlyMap<string, Offer>
+  readonly offers: ReadonlyMap<string, ResourceOffer>
   readonly members: readonly LiveMember[]
   /** Store revision of this state: larger than all start numbers. */
   readonly revision: bigint
@@ -32,13 +32,13 @@ export interface JobChange {
   /** The job's new state; null deletes the job. */
   readonly job: Job | null
   /** The new pasts of its tasks, if they change. */
-  readonly pasts?: readonly TaskPast[]
+  readonly pasts?: readonly TaskHistory[]
   /** Members that must be gone for this change to apply. */
   readonly gone: readonly LiveMember[]
 }
 
 interface MemberCapacity extends LiveMember {
-  readonly offer: Offer
+  readonly offer: ResourceOffer
   cpus: number
   memory: number
 }
@@ -142,7 +142,7 @@ const MIB = 1_048_576
 export function lacking(
   order: Order,
   submitter: string,
-  capacities: Iterable<{ readonly offer: Offer }>,
+  capacities: Iterable<{ readonly offer: ResourceOffer }>,
 ): string | null {
   const all = [...capacities].filter(({ offer }) => isHealthy(offer))
   const allowed = all.filter(({ offer }) => mayRun(offer.submitters, submitter))

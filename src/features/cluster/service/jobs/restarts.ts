@@ -1,18 +1,18 @@
 /** Decides whether a task starts again after a run, who is to blame, and which reason its users see. */
 import { shortened, type TaskEnd, taskAbandoned, taskEnded, taskRequeued } from './job.ts'
-import { type Job, SETBACKS, type TaskPast, TaskState } from './jobs-types.ts'
+import { type Job, SETBACKS, type TaskHistory, TaskState } from './jobs-types.ts'
 import { STARTS_LOST_MAX } from './limits.ts'
 
 /** A job with the pasts of its tasks. The store changes both together. */
 export interface JobHistory {
   readonly job: Job
   /** Empty until a task is restarted. */
-  readonly pasts: readonly TaskPast[]
+  readonly pasts: readonly TaskHistory[]
 }
 
-const NO_PAST: TaskPast = { restarts: 0, reason: '', setbacks: 0, troubled: [], lacksFiles: false }
+const NO_PAST: TaskHistory = { restarts: 0, reason: '', setbacks: 0, troubled: [], lacksFiles: false }
 
-export const pastOf = (pasts: readonly TaskPast[], index: number): TaskPast => pasts[index] ?? NO_PAST
+export const pastOf = (pasts: readonly TaskHistory[], index: number): TaskHistory => pasts[index] ?? NO_PAST
 
 /** Records the end of a run. A run without an exit code was ended by its node, and uses no retry. */
 export function afterRun(before: JobHistory, index: number, end: TaskEnd, nowMs: number): JobHistory {
@@ -65,18 +65,18 @@ export const withFiles = ({ job, pasts }: JobHistory, node: string): JobHistory 
   ),
 })
 
-export const lacksFiles = (pasts: readonly TaskPast[]): boolean => pasts.some(past => past.lacksFiles)
+export const lacksFiles = (pasts: readonly TaskHistory[]): boolean => pasts.some(past => past.lacksFiles)
 
 /** True if a node has failed a task at least twice. One failure is not enough, because the node may have recovered. */
-export const isAvoided = (pasts: readonly TaskPast[], node: string): boolean =>
+export const isAvoided = (pasts: readonly TaskHistory[], node: string): boolean =>
   pasts.some(({ troubled }) => troubled.indexOf(node) !== troubled.lastIndexOf(node))
 
 /** Notes a restart, if the task waits for one. */
 function noted(
   job: Job,
-  pasts: readonly TaskPast[],
+  pasts: readonly TaskHistory[],
   index: number,
-  more: Partial<TaskPast> & { readonly reason: string },
+  more: Partial<TaskHistory> & { readonly reason: string },
 ): JobHistory {
   if (job.tasks[index]!.state !== TaskState.WAITING) return { job, pasts }
   const past = pastOf(pasts, index)

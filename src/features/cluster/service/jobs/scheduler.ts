@@ -8,7 +8,7 @@ import {
   type Operation,
   OperationKind,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import { jobXdr, storedPastsXdr, TaskState } from './jobs-types.ts'
+import { jobXdr, storedHistoriesXdr, TaskState } from './jobs-types.ts'
 import { planMarks } from './marks.ts'
 import type { JobNodeContext } from './node-context.ts'
 import { type JobChange, plan } from './plan.ts'
@@ -93,7 +93,7 @@ export class JobScheduler {
     ]
     const success = [job === null ? remove(key) : put(key, xdr.encode(jobXdr, job))]
     if (pasts !== undefined)
-      success.push(put(board.historiesKey(id), xdr.encode(storedPastsXdr, { format: 1, pasts })))
+      success.push(put(board.historiesKey(id), xdr.encode(storedHistoriesXdr, { format: 1, pasts })))
     return { kind: OperationKind.TXN, txn: { compares, success, failure: [] } }
   }
 }

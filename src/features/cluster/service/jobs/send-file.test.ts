@@ -5,12 +5,12 @@ import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { seededBytes } from '../../../../../test/support/seed.ts'
 import { JobFiles } from './files.ts'
-import { type FilePiece, type JobsV1Client, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
+import { CHUNK_BYTES, type FileChunk, type JobsV1Client, type LocalFile } from './jobs-types.ts'
 import { CHUNKS_IN_FLIGHT } from './limits.ts'
 import { refusalFor } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
 
-const SIZE = 20 * PIECE_BYTES + 17
+const SIZE = 20 * CHUNK_BYTES + 17
 
 describe('service/jobs/send-file', () => {
   let directory: string
@@ -21,7 +21,7 @@ describe('service/jobs/send-file', () => {
   const answer = (next: Promise<number>) =>
     next.then(now => ({ isDone: true as const, next: BigInt(now) }), refusalFor)
   const api = {
-    put: async (chunk: FilePiece) => {
+    put: async (chunk: FileChunk) => {
       sent += chunk.bytes.length
       return answer(files.put(chunk))
     },
@@ -55,10 +55,10 @@ describe('service/jobs/send-file', () => {
       const isHere = how !== 'is elsewhere'
       const far = {
         find: (file: LocalFile) => api.find({ ...file, path: join(directory, 'none') }),
-        put: async (chunk: FilePiece) => {
+        put: async (chunk: FileChunk) => {
           const told = api.put(chunk)
           // The first answer comes when there are so many.
-          while (chunk.bytes.length > 0 && sent < CHUNKS_IN_FLIGHT * PIECE_BYTES) await setImmediate()
+          while (chunk.bytes.length > 0 && sent < CHUNKS_IN_FLIGHT * CHUNK_BYTES) await setImmediate()
           return told
         },
       } as JobsV1Client
@@ -69,7 +69,7 @@ describe('service/jobs/send-file', () => {
   )
 
   it('two send the same file, and the node has begun anew in between', async () => {
-    const half = readFileSync(path).subarray(0, PIECE_BYTES)
+    const half = readFileSync(path).subarray(0, CHUNK_BYTES)
     const { hash } = await sendFile(path, api, true, () => {})
     await files.clean(new Set(), Number.POSITIVE_INFINITY)
     expect(await files.find(hash)).toBeNull()

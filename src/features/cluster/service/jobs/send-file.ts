@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { checkSize, digestOf, readChunk } from './files.ts'
-import { type File, type JobsV1Client, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
+import { CHUNK_BYTES, type File, type JobsV1Client, type LocalFile } from './jobs-types.ts'
 import { CHUNKS_IN_FLIGHT } from './limits.ts'
 import { accepted } from './refusals.ts'
 
@@ -45,7 +45,7 @@ export async function sendFile(
   let next = Number(accepted(await api.put({ hash, size, offset: 0, bytes: nothing })).next)
   const sent = (bytes: number): void => onProgress({ path, step: 'sent', bytes, size })
   if (next === size) sent(size)
-  if (isHere && size - next > PIECE_BYTES)
+  if (isHere && size - next > CHUNK_BYTES)
     next = await haveFound(api, { hash, size, path: resolve(path) }, sent)
   while (next < size) {
     const before = next

@@ -21,9 +21,9 @@ import {
   type File,
   type JobCluster,
   jobsV1Service,
-  type Offer,
   type Order,
   type Request,
+  type ResourceOffer,
 } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
 import { JobLogs } from './logs.ts'
@@ -154,11 +154,11 @@ export class JobServer {
           answer(context, async () => ({ survey: await view.one(question, context) })),
         cancel: (id, context) => answer(context, () => this.jobs.cancel(Number(id), 'it was cancelled')),
         output: (question, context) =>
-          answer(context, async () => ({ piece: await logs.output(question, context) })),
+          answer(context, async () => ({ chunk: await logs.output(question, context) })),
         earlier: (question, context) =>
           answer(context, async () => ({ starts: await logs.earlier(question) })),
         earlierOutput: (question, context) =>
-          answer(context, async () => ({ piece: await logs.earlierOutput(question) })),
+          answer(context, async () => ({ chunk: await logs.earlierOutput(question) })),
         put: (chunk, context) => answer(context, async () => ({ next: BigInt(await this.files.put(chunk)) })),
         // A client that may run programs here may also read any file that the node can read.
         find: (file, context) =>
@@ -239,7 +239,7 @@ export class JobServer {
     return this.jobs.submit(order, submitter, request?.key, request?.isFollowed)
   }
 
-  private async isCopied(offer: Offer, file: File): Promise<boolean> {
+  private async isCopied(offer: ResourceOffer, file: File): Promise<boolean> {
     try {
       const timeoutMs = COPY_MS
       accepted(await this.peers.ask(offer, peer => peer.copy(file, { timeoutMs })))

@@ -4,7 +4,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import type { Transaction } from '../../../../distributed/store/client/transaction.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { cancelled, hasJobEnded, newJob } from './job.ts'
-import { jobXdr, orderXdr, type Request, storedPastsXdr } from './jobs-types.ts'
+import { jobXdr, orderXdr, type Request, storedHistoriesXdr } from './jobs-types.ts'
 import { ENDED_JOBS_MAX, OPEN_JOBS_MAX, ORDER_BYTES_MAX } from './limits.ts'
 import { acceptedMark } from './marks.ts'
 import type { JobNodeContext } from './node-context.ts'
@@ -84,13 +84,13 @@ export function changeJob(
   return store.transact(async txn => {
     const [value, stored] = [await txn.get(jobKey), await txn.get(historiesKey)]
     if (value === null) return false
-    const pasts = stored === null ? [] : xdr.decode(storedPastsXdr, stored).pasts
+    const pasts = stored === null ? [] : xdr.decode(storedHistoriesXdr, stored).pasts
     const now = step({ job: xdr.decode(jobXdr, value), pasts })
     if (now === null) return true
     // The job is always written, so that its revision also stands for the pasts.
     txn.put(jobKey, xdr.encode(jobXdr, now.job))
     if (now.pasts !== pasts)
-      txn.put(historiesKey, xdr.encode(storedPastsXdr, { format: 1, pasts: now.pasts }))
+      txn.put(historiesKey, xdr.encode(storedHistoriesXdr, { format: 1, pasts: now.pasts }))
     return true
   })
 }

@@ -9,10 +9,10 @@ import type { JobNode } from './job-node.ts'
 import {
   type Job,
   type JobSurvey,
-  type Offer,
+  type ResourceOffer,
   type SurveyedJob,
   TaskState,
-  type WaitQuestion,
+  type WaitRequest,
 } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
 import { isHealthy } from './offer-health.ts'
@@ -40,11 +40,11 @@ export class JobView {
   }
 
   /** The offers of the cluster's present members, by name. */
-  get offers(): Map<string, Offer> {
+  get offers(): Map<string, ResourceOffer> {
     return this.jobs.board.offersOf(this.member.view?.members ?? [])
   }
 
-  get others(): Offer[] {
+  get others(): ResourceOffer[] {
     return [...this.offers].flatMap(([name, offer]) => (name === this.member.name ? [] : [offer]))
   }
 
@@ -81,7 +81,7 @@ export class JobView {
       : this.noStore(`, so ${this.member.name} cannot tell whether job ${id} exists`)
   }
 
-  async one({ id, waitMs }: WaitQuestion, context: Pick<RpcContext, 'stepAside'>): Promise<JobSurvey> {
+  async one({ id, waitMs }: WaitRequest, context: Pick<RpcContext, 'stepAside'>): Promise<JobSurvey> {
     context.stepAside()
     let { job, mayBeOld } = await this.find(id)
     for (let left = Math.min(waitMs, WAIT_MS_MAX); left > 0 && !hasJobEnded(job); left -= POLL_MS) {
