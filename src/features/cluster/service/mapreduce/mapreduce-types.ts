@@ -9,8 +9,8 @@ export const CHUNK_BYTES = 262144
 export const PROBLEMS = 20
 export const SKIPS = 1000
 export const CODE_FILES = 1024
-/** In the size of a BROKEN report: the worker is at fault. */
-export const WORKER_TROUBLE = 1
+/** In the size of a ERROR report: the worker is at fault. */
+export const WORKER_FAULT = 1
 
 export type Text = string
 export const textXdr: XdrCodec<Text> = xdr.string(4096)
@@ -303,7 +303,7 @@ export const jobStateXdr: XdrCodec<JobState> = xdr.struct(() => ({
 }))
 
 /** One attempt at a task. Asking again tells how it goes. */
-export interface Order {
+export interface RunRequest {
   readonly job: JobName
   readonly secret: Secret
   /** of the master: those with a smaller one are refused */
@@ -319,7 +319,7 @@ export interface Order {
   /** the record at which it fails is worth a search */
   readonly isLast: boolean
 }
-export const orderXdr: XdrCodec<Order> = xdr.struct(() => ({
+export const runRequestXdr: XdrCodec<RunRequest> = xdr.struct(() => ({
   job: jobNameXdr,
   secret: secretXdr,
   number: xdr.hyper,
@@ -332,18 +332,18 @@ export const orderXdr: XdrCodec<Order> = xdr.struct(() => ({
   isLast: xdr.bool,
 }))
 
-export const OrderState = {
+export const AttemptState = {
   RUNNING: 0,
-  OVER: 1,
-  BROKEN: 2,
-  MISSING: 3,
+  SUCCEEDED: 1,
+  ERROR: 2,
+  FETCH_FAILED: 3,
   REFUSED: 4,
 } as const
-export type OrderState = (typeof OrderState)[keyof typeof OrderState]
-export const orderStateXdr: XdrCodec<OrderState> = xdr.enum(OrderState)
+export type AttemptState = (typeof AttemptState)[keyof typeof AttemptState]
+export const attemptStateXdr: XdrCodec<AttemptState> = xdr.enum(AttemptState)
 
-export interface Report {
-  readonly state: OrderState
+export interface AttemptReport {
+  readonly state: AttemptState
   /** by which it was begun: maybe for a former master */
   readonly attempt: AttemptName
   /** grows as long as it does something */
@@ -353,14 +353,14 @@ export interface Report {
   /** of map: for each output */
   readonly parts: readonly number[]
   readonly hottest: HotKey
-  /** with OVER: a warning */
+  /** with SUCCEEDED: a warning */
   readonly problem: Text
   readonly bad: readonly BadRecord[]
   /** map tasks whose output is lost */
   readonly missing: readonly number[]
 }
-export const reportXdr: XdrCodec<Report> = xdr.struct(() => ({
-  state: orderStateXdr,
+export const attemptReportXdr: XdrCodec<AttemptReport> = xdr.struct(() => ({
+  state: attemptStateXdr,
   attempt: attemptNameXdr,
   progress: xdr.uhyperNumber,
   size: xdr.uhyperNumber,
@@ -371,14 +371,14 @@ export const reportXdr: XdrCodec<Report> = xdr.struct(() => ({
   missing: xdr.array(xdr.uint, 4096),
 }))
 
-export interface Want {
+export interface FetchRequest {
   readonly job: JobName
   readonly secret: Secret
   readonly attempt: AttemptName
   readonly part: number
   readonly offset: number
 }
-export const wantXdr: XdrCodec<Want> = xdr.struct(() => ({
+export const fetchRequestXdr: XdrCodec<FetchRequest> = xdr.struct(() => ({
   job: jobNameXdr,
   secret: secretXdr,
   attempt: attemptNameXdr,
@@ -387,24 +387,24 @@ export const wantXdr: XdrCodec<Want> = xdr.struct(() => ({
 }))
 
 export interface Chunk {
-  readonly isThere: boolean
+  readonly exists: boolean
   /** bytes of each sorted run */
   readonly runs: readonly number[]
   readonly bytes: Uint8Array
 }
 export const chunkXdr: XdrCodec<Chunk> = xdr.struct(() => ({
-  isThere: xdr.bool,
+  exists: xdr.bool,
   runs: xdr.array(xdr.uhyperNumber),
   bytes: xdr.opaque(262144),
 }))
 
-export interface Farewell {
+export interface ForgetRequest {
   readonly job: JobName
   readonly secret: Secret
   /** none: all of the job */
   readonly attempt: AttemptName
 }
-export const farewellXdr: XdrCodec<Farewell> = xdr.struct(() => ({
+export const forgetRequestXdr: XdrCodec<ForgetRequest> = xdr.struct(() => ({
   job: jobNameXdr,
   secret: secretXdr,
   attempt: attemptNameXdr,
@@ -416,9 +416,9 @@ export const MAPREDUCE_V1 = 1
 /** The procedures of version 1 of MAPREDUCE. */
 export const mapreduceV1Procedures = rpcProcedures(544239112, 1, {
   hello: [1, 'MAPREDUCE_HELLO', xdr.void, xdr.uint, 'idempotent'],
-  run: [2, 'MAPREDUCE_RUN', orderXdr, reportXdr, 'idempotent'],
-  fetch: [3, 'MAPREDUCE_FETCH', wantXdr, chunkXdr, 'idempotent'],
-  forget: [4, 'MAPREDUCE_FORGET', farewellXdr, xdr.void, 'idempotent'],
+  run: [2, 'MAPREDUCE_RUN', runRequestXdr, attemptReportXdr, 'idempotent'],
+  fetch: [3, 'MAPREDUCE_FETCH', fetchRequestXdr, chunkXdr, 'idempotent'],
+  forget: [4, 'MAPREDUCE_FORGET', forgetRequestXdr, xdr.void, 'idempotent'],
 })
 
 /** Calls version 1 of MAPREDUCE: each method is a procedure on the other side. */
@@ -426,11 +426,11 @@ export interface MapreduceV1Client {
   /** How many tasks this worker does at a time. */
   hello(options?: RpcCallOptions): Promise<number>
   /** Begins an attempt, or tells how it goes. */
-  run(argument: Order, options?: RpcCallOptions): Promise<Report>
+  run(argument: RunRequest, options?: RpcCallOptions): Promise<AttemptReport>
   /** Reads what a map task made. */
-  fetch(argument: Want, options?: RpcCallOptions): Promise<Chunk>
+  fetch(argument: FetchRequest, options?: RpcCallOptions): Promise<Chunk>
   /** Ends an attempt, or removes all that is left of a job. */
-  forget(argument: Farewell, options?: RpcCallOptions): Promise<void>
+  forget(argument: ForgetRequest, options?: RpcCallOptions): Promise<void>
 }
 export const MapreduceV1Client = rpcClientClass<MapreduceV1Client>('MapreduceV1Client', mapreduceV1Procedures)
 
@@ -439,11 +439,11 @@ export interface MapreduceV1Service {
   /** How many tasks this worker does at a time. */
   hello(context: RpcContext): Awaitable<number>
   /** Begins an attempt, or tells how it goes. */
-  run(argument: Order, context: RpcContext): Awaitable<Report>
+  run(argument: RunRequest, context: RpcContext): Awaitable<AttemptReport>
   /** Reads what a map task made. */
-  fetch(argument: Want, context: RpcContext): Awaitable<Chunk>
+  fetch(argument: FetchRequest, context: RpcContext): Awaitable<Chunk>
   /** Ends an attempt, or removes all that is left of a job. */
-  forget(argument: Farewell, context: RpcContext): Awaitable<void>
+  forget(argument: ForgetRequest, context: RpcContext): Awaitable<void>
 }
 /** The dispatch table of version 1 of MAPREDUCE, to be registered with a server. */
 export function mapreduceV1Service(service: MapreduceV1Service): RpcService {

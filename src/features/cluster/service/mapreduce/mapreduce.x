@@ -8,8 +8,8 @@ const CHUNK_BYTES = 262144;
 const PROBLEMS = 20;
 const SKIPS = 1000;
 const CODE_FILES = 1024;
-/* In the size of a BROKEN report: the worker is at fault. */
-const WORKER_TROUBLE = 1;
+/* In the size of a ERROR report: the worker is at fault. */
+const WORKER_FAULT = 1;
 
 typedef string text<TEXT_BYTES>;
 typedef string job_name<63>;
@@ -120,7 +120,7 @@ struct job_state {
 };
 
 /** One attempt at a task. Asking again tells how it goes. */
-struct order {
+struct run_request {
   job_name job;
   secret secret;
   hyper number;                               /* of the master: those with a smaller one are refused */
@@ -133,21 +133,21 @@ struct order {
   bool is_last;                               /* the record at which it fails is worth a search */
 };
 
-enum order_state { RUNNING = 0, OVER = 1, BROKEN = 2, MISSING = 3, REFUSED = 4 };
+enum attempt_state { RUNNING = 0, SUCCEEDED = 1, ERROR = 2, FETCH_FAILED = 3, REFUSED = 4 };
 
-struct report {
-  order_state state;
+struct attempt_report {
+  attempt_state state;
   attempt_name attempt;                       /* by which it was begun: maybe for a former master */
   unsigned hyper progress;                    /* @number grows as long as it does something */
   unsigned hyper size;                        /* @number of what it made */
   unsigned hyper parts<1024>;                 /* @number of map: for each output */
   hot_key hottest;
-  text problem;                               /* with OVER: a warning */
+  text problem;                               /* with SUCCEEDED: a warning */
   bad_record bad<1>;
   unsigned missing<TASKS>;                    /* map tasks whose output is lost */
 };
 
-struct want {
+struct fetch_request {
   job_name job;
   secret secret;
   attempt_name attempt;
@@ -156,12 +156,12 @@ struct want {
 };
 
 struct chunk {
-  bool is_there;
+  bool exists;
   unsigned hyper runs<>;                      /* @number bytes of each sorted run */
   opaque bytes<CHUNK_BYTES>;
 };
 
-struct farewell { job_name job; secret secret; attempt_name attempt; /* none: all of the job */ };
+struct forget_request { job_name job; secret secret; attempt_name attempt; /* none: all of the job */ };
 
 program MAPREDUCE {
   version MAPREDUCE_V1 {
@@ -169,12 +169,12 @@ program MAPREDUCE {
     unsigned MAPREDUCE_HELLO(void) = 1;
 
     /* Begins an attempt, or tells how it goes. @idempotent */
-    report MAPREDUCE_RUN(order) = 2;
+    attempt_report MAPREDUCE_RUN(run_request) = 2;
 
     /* Reads what a map task made. @idempotent */
-    chunk MAPREDUCE_FETCH(want) = 3;
+    chunk MAPREDUCE_FETCH(fetch_request) = 3;
 
     /* Ends an attempt, or removes all that is left of a job. @idempotent */
-    void MAPREDUCE_FORGET(farewell) = 4;
+    void MAPREDUCE_FORGET(forget_request) = 4;
   } = 1;
 } = 0x20706e08;

@@ -1,10 +1,10 @@
 /** Marks of a MapReduce job. The name of an attempt names them at the master and at the worker. */
 import type { Mark } from '../../../../stack/base/mark.ts'
 import type { TaskAttempt } from './job/plan.ts'
-import type { Order } from './mapreduce-types.ts'
+import type { RunRequest } from './mapreduce-types.ts'
 
 type AttemptStep = 'placed' | 'started' | 'ended'
-type Attempt = Pick<Order, 'job' | 'attempt' | 'isMap' | 'task'>
+type Attempt = Pick<RunRequest, 'job' | 'attempt' | 'isMap' | 'task'>
 
 export const attemptOf = (job: string, { name, task }: TaskAttempt): Attempt => ({
   job,

@@ -3,7 +3,7 @@
 import { RpcClient, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
-import { type Chunk, type Made, MapreduceV1Client, type Order } from './mapreduce-types.ts'
+import { type Chunk, type Made, MapreduceV1Client, type RunRequest } from './mapreduce-types.ts'
 import { ReplyTimeout, WORKER_CLIENT } from './reply-timeout.ts'
 import { WorkerTrouble } from './worker-trouble.ts'
 import type { Work, Workplace } from './workplace.ts'
@@ -51,7 +51,7 @@ export class Shuffle {
    * @throws WorkerTrouble if this worker cannot store the data; other errors if the map output is lost, or its worker does not answer
    */
   async copy(
-    { job, secret, task }: Order,
+    { job, secret, task }: RunRequest,
     { address, attempt }: Made,
     name: string,
     { signal, onProgress }: Pick<Work, 'signal' | 'onProgress'>,
@@ -66,7 +66,7 @@ export class Shuffle {
     }
     let next = ask(0)
     for (let offset = 0; ;) {
-      const { isThere: exists, runs, bytes } = await next
+      const { exists, runs, bytes } = await next
       const total = runs.reduce((sum, size) => sum + size, 0)
       if (!exists || (bytes.length === 0 && offset < total))
         throw new StackError('ERR_NOT_FOUND', 'the output of a map task is lost')

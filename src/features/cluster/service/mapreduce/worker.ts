@@ -13,19 +13,19 @@ import { draftOf, draftPart, sourcesKey, specKey } from './job/job-keys.ts'
 import { type PinnedSpec, withSources } from './job/pinned-spec.ts'
 import { splitsOf } from './job/splits.ts'
 import {
+  type AttemptReport,
+  AttemptState,
   type BadRecord,
   CHUNK_BYTES,
   type Chunk,
-  type Farewell,
+  type FetchRequest,
+  type ForgetRequest,
   jobSpecXdr,
   type Made,
   type MapreduceV1Service,
-  type Order,
-  OrderState,
-  type Report,
+  type RunRequest,
   storedSourcesXdr,
-  type Want,
-  WORKER_TROUBLE,
+  WORKER_FAULT,
 } from './mapreduce-types.ts'
 import { attemptMark } from './marks.ts'
 import { type FilePart, Shuffle } from './shuffle.ts'
@@ -84,12 +84,12 @@ interface Try {
   /** The record or range at which the user's function seems to be stuck; null if none. */
   stuck: StuckAt | null
   warning: string
-  report: Report | null
+  report: AttemptReport | null
   parts: readonly RunPart[]
 }
 
 const NO_KEY = { key: '', records: 0 }
-const reportOf = (state: OrderState, more: Partial<Report> = {}): Report => ({
+const reportOf = (state: AttemptState, more: Partial<AttemptReport> = {}): AttemptReport => ({
   state,
   attempt: '',
   progress: 0,
@@ -151,7 +151,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     return this.given.workplace.slots
   }
 
-  async run(order: Order, context: RpcContext): Promise<Report> {
+  async run(order: RunRequest, context: RpcContext): Promise<AttemptReport> {
     context.stepAside()
     const job = await this.job(order.job, order.secret).catch(error => {
       if (!isUnavailable(error)) throw error
@@ -159,11 +159,11 @@ export class MapReduceWorker implements MapreduceV1Service {
       return null
     })
     if (job === null || order.number < job.number || this.isClosed)
-      return reportOf(OrderState.REFUSED, { problem: 'another master leads this job' })
+      return reportOf(AttemptState.REFUSED, { problem: 'another master leads this job' })
     job.number = order.number
     let attempt = job.tries.get(order.attempt)
     if (attempt === undefined) {
-      if (!order.begins) return reportOf(OrderState.REFUSED, { problem: 'this worker has begun anew' })
+      if (!order.begins) return reportOf(AttemptState.REFUSED, { problem: 'this worker has begun anew' })
       attempt = inFlight(job, order) ?? this.begin(job, order)
       job.tries.set(order.attempt, attempt)
     }
@@ -172,15 +172,15 @@ export class MapReduceWorker implements MapreduceV1Service {
     if (attempt.report === null)
       await Promise.race([attempt.ended, delay(this.given.host.runtime, ANSWER_MS)])
     // Closing has aborted the task, which must not count as its failure.
-    if (this.isClosed) return reportOf(OrderState.REFUSED, { problem: 'this worker stops' })
+    if (this.isClosed) return reportOf(AttemptState.REFUSED, { problem: 'this worker stops' })
     const { progress, task, stuck } = attempt
     // A range is not a bad record: `--skip` cannot skip it.
     const where = typeof stuck === 'string' ? { problem: stuck } : { bad: badRecords(task, stuck) }
-    const report = attempt.report ?? reportOf(OrderState.RUNNING, { progress, ...where })
+    const report = attempt.report ?? reportOf(AttemptState.RUNNING, { progress, ...where })
     return { ...report, attempt: attempt.name }
   }
 
-  private begin(job: Job, order: Order): Try {
+  private begin(job: Job, order: RunRequest): Try {
     const { runtime } = this.given.host
     runtime.watcher?.mark(attemptMark(order, 'starts TASK', { is: 'started', after: 'placed' }))
     const controller = new AbortController()
@@ -205,17 +205,18 @@ export class MapReduceWorker implements MapreduceV1Service {
           if (error instanceof WorkerTrouble) this.lastProblem = { text: error.message, atMs: this.nowMs }
           // A task that this worker has stopped has not failed.
           attempt.report = controller.signal.aborted
-            ? reportOf(OrderState.REFUSED, { problem: 'this worker has stopped the task' })
+            ? reportOf(AttemptState.REFUSED, { problem: 'this worker has stopped the task' })
             : failureOf(order, error)
         }
-        const text = attempt.report.state === OrderState.OVER ? 'ends TASK' : 'ends TASK without a result'
+        const text =
+          attempt.report.state === AttemptState.SUCCEEDED ? 'ends TASK' : 'ends TASK without a result'
         runtime.watcher?.mark(attemptMark(order, text, { is: 'ended', after: 'started' }))
       }),
     }
     return attempt
   }
 
-  private async map({ spec }: Job, order: Order, attempt: Try): Promise<Report> {
+  private async map({ spec }: Job, order: RunRequest, attempt: Try): Promise<AttemptReport> {
     const { task, skipped } = order
     const split = splitsOf(spec.files, spec.maps)[task]!
     const skip = skipped.filter(bad => !bad.isKey && bad.task === task).map(({ position }) => position)
@@ -235,10 +236,10 @@ export class MapReduceWorker implements MapreduceV1Service {
     const parts = Array.from({ length: spec.reduces }, () => 0)
     for (const { partition, size } of made.parts) parts[partition]! += size
     const progress = split.end - split.start
-    return reportOf(OrderState.OVER, { progress, size: made.size, parts, hottest: made.hottest })
+    return reportOf(AttemptState.SUCCEEDED, { progress, size: made.size, parts, hottest: made.hottest })
   }
 
-  private async reduce({ spec }: Job, order: Order, attempt: Try): Promise<Report> {
+  private async reduce({ spec }: Job, order: RunRequest, attempt: Try): Promise<AttemptReport> {
     const { job, task } = order
     const { workplace } = this.given
     const inputs = `${fileOf(job, order.attempt)}from-`
@@ -255,14 +256,14 @@ export class MapReduceWorker implements MapreduceV1Service {
         into,
         ...workOf(attempt),
       })
-      return reportOf(OrderState.OVER, { size })
+      return reportOf(AttemptState.SUCCEEDED, { size })
     } finally {
       await workplace.remove(inputs)
     }
   }
 
   /** Fetches the task's input from the workers that have it. */
-  private async gather(order: Order, into: string, attempt: Try): Promise<FilePart[]> {
+  private async gather(order: RunRequest, into: string, attempt: Try): Promise<FilePart[]> {
     const { name } = this.given
     const found: FilePart[][] = []
     const missing: number[] = []
@@ -292,9 +293,9 @@ export class MapReduceWorker implements MapreduceV1Service {
     return found.flat()
   }
 
-  private async own({ job, task }: Order, { attempt }: Made): Promise<FilePart[]> {
+  private async own({ job, task }: RunRequest, { attempt }: Made): Promise<FilePart[]> {
     const made = (await this.jobs.get(job))?.tries.get(attempt)
-    if (made?.report?.state !== OrderState.OVER) throw new Missing([])
+    if (made?.report?.state !== AttemptState.SUCCEEDED) throw new Missing([])
     const name = fileOf(job, attempt)
     const parts = made.parts.filter(({ partition }) => partition === task)
     const last = parts.at(-1)
@@ -303,9 +304,10 @@ export class MapReduceWorker implements MapreduceV1Service {
     return parts.map(({ offset, size }) => ({ name, offset, size }))
   }
 
-  async fetch({ job, secret, attempt, part, offset }: Want): Promise<Chunk> {
+  async fetch({ job, secret, attempt, part, offset }: FetchRequest): Promise<Chunk> {
     const made = (await this.job(job, secret))?.tries.get(attempt)
-    if (made?.report?.state !== OrderState.OVER) return { isThere: false, runs: [], bytes: new Uint8Array(0) }
+    if (made?.report?.state !== AttemptState.SUCCEEDED)
+      return { exists: false, runs: [], bytes: new Uint8Array(0) }
     const parts = made.parts.filter(({ partition }) => partition === part)
     const runs = parts.map(({ size }) => size)
     let skip = offset
@@ -316,15 +318,15 @@ export class MapReduceWorker implements MapreduceV1Service {
       }
       const size = Math.min(CHUNK_BYTES, one.size - skip)
       return {
-        isThere: true,
+        exists: true,
         runs,
         bytes: await this.given.workplace.read(fileOf(job, attempt), one.offset + skip, size),
       }
     }
-    return { isThere: true, runs, bytes: new Uint8Array(0) }
+    return { exists: true, runs, bytes: new Uint8Array(0) }
   }
 
-  async forget({ job: name, secret, attempt }: Farewell): Promise<void> {
+  async forget({ job: name, secret, attempt }: ForgetRequest): Promise<void> {
     const job = await this.job(name, secret)
     if (job === null) return
     if (attempt === '') return this.drop(name, job)
@@ -411,14 +413,14 @@ export class MapReduceWorker implements MapreduceV1Service {
 }
 
 /** Finds a running attempt at the same task, started for a former master, so that it can continue for this one. */
-const inFlight = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
+const inFlight = ({ tries }: Job, { isMap, task, number }: RunRequest): Try | null =>
   [...tries.values()].find(
     one =>
       one.isMap === isMap &&
       one.task === task &&
       one.number < number &&
       !one.controller.signal.aborted &&
-      (one.report === null || one.report.state === OrderState.OVER),
+      (one.report === null || one.report.state === AttemptState.SUCCEEDED),
   ) ?? null
 
 /** Returns the prefix of a job's files. Dots are escaped, so that the job "a" does not match the job "a.b". */
@@ -440,13 +442,13 @@ const workOf = (attempt: Try) => ({
   },
 })
 
-function failureOf({ task }: Order, error: unknown): Report {
-  if (error instanceof Missing) return reportOf(OrderState.MISSING, { missing: [...error.tasks] })
+function failureOf({ task }: RunRequest, error: unknown): AttemptReport {
+  if (error instanceof Missing) return reportOf(AttemptState.FETCH_FAILED, { missing: [...error.tasks] })
   const reason = (error instanceof Error ? error.message : String(error)).slice(0, TEXT_SHOWN)
   if (error instanceof WorkerTrouble)
-    return reportOf(OrderState.BROKEN, { problem: reason, size: WORKER_TROUBLE })
+    return reportOf(AttemptState.ERROR, { problem: reason, size: WORKER_FAULT })
   const hint = error instanceof StackError && error.hint !== undefined ? ` (${error.hint})` : ''
-  return reportOf(OrderState.BROKEN, { problem: reason + hint, bad: badRecords(task, error) })
+  return reportOf(AttemptState.ERROR, { problem: reason + hint, bad: badRecords(task, error) })
 }
 
 function badRecords(task: number, error: unknown): BadRecord[] {

@@ -10,17 +10,17 @@ import type { KeyValue } from '../../../../../distributed/store/protocol/store-t
 import { delay } from '../../../../../stack/base/delay.ts'
 import type { MarkWatcher } from '../../../../../stack/base/mark.ts'
 import {
+  type AttemptReport,
+  AttemptState,
   JobPhase,
   type JobSpec,
   type JobState,
   jobSpecXdr,
   jobStateXdr,
-  type Order,
-  OrderState,
   type OutputSize,
   outputSizesXdr,
-  type Report,
-  WORKER_TROUBLE,
+  type RunRequest,
+  WORKER_FAULT,
 } from '../mapreduce-types.ts'
 import { attemptMark, attemptOf } from '../marks.ts'
 import type { MapReduceWorkerContext } from '../worker.ts'
@@ -69,7 +69,7 @@ class JobMaster {
   private readonly isEnding: boolean
   private readonly stored: KeyValue
   /** The latest report of each running attempt: it names the record at which the attempt is stuck. */
-  private readonly reports = new WeakMap<TaskAttempt, Report>()
+  private readonly reports = new WeakMap<TaskAttempt, AttemptReport>()
   /** Sizes of the outputs in bytes, by attempt. A master of 0.5.0 has recorded none. */
   private readonly sizes: Map<string, number>
   private wake: () => void = () => {}
@@ -215,7 +215,7 @@ class JobMaster {
     const why = attempt.isBackup ? ' too, since it is slow' : task.failures > 0 ? ', to run it again' : ''
     this.watcher?.mark(attemptMark(order, `places TASK on ${worker.name}${why}`, { is: 'placed' }))
     while (task.running.has(attempt) && !piece.signal.aborted) {
-      let report: Report
+      let report: AttemptReport
       try {
         report = await workers.run(worker.name, order)
       } catch (error) {
@@ -235,7 +235,7 @@ class JobMaster {
       if (!task.running.has(attempt)) break
       this.reports.set(attempt, report)
       plan.progress(attempt, report.progress, this.nowMs)
-      if (report.state !== OrderState.RUNNING) {
+      if (report.state !== AttemptState.RUNNING) {
         this.over(attempt, report)
         break
       }
@@ -244,10 +244,10 @@ class JobMaster {
     this.wake()
   }
 
-  private over(attempt: TaskAttempt, report: Report): void {
+  private over(attempt: TaskAttempt, report: AttemptReport): void {
     const { plan, tally } = this
     const { task, worker } = attempt
-    if (report.state === OrderState.OVER) {
+    if (report.state === AttemptState.SUCCEEDED) {
       const others = plan.done(attempt, report.attempt, this.nowMs)
       if (others === null) return this.stop(attempt)
       tally.done(task, report)
@@ -264,7 +264,7 @@ class JobMaster {
         plan.lost(other)
         this.stop(other)
       }
-    } else if (report.state === OrderState.MISSING) {
+    } else if (report.state === AttemptState.FETCH_FAILED) {
       plan.lost(attempt)
       for (const index of report.missing) {
         tally.problem(`what map ${index} made is lost`)
@@ -276,10 +276,10 @@ class JobMaster {
         const { made } = plan.maps[index]!
         if (made !== null) plan.missing(index, made.attempt)
       }
-    } else if (report.state === OrderState.REFUSED) {
+    } else if (report.state === AttemptState.REFUSED) {
       plan.lost(attempt)
       this.workers.rest(worker.name)
-    } else if (report.size === WORKER_TROUBLE) this.trouble(attempt, report.problem)
+    } else if (report.size === WORKER_FAULT) this.trouble(attempt, report.problem)
     else this.fail(attempt, report.problem, report)
   }
 
@@ -291,7 +291,7 @@ class JobMaster {
     this.plan.troubled(attempt, problem)
   }
 
-  private fail(attempt: TaskAttempt, reason: string, report: Report | null = null): void {
+  private fail(attempt: TaskAttempt, reason: string, report: AttemptReport | null = null): void {
     const { files, maps } = this.spec
     const { isMap, index } = attempt.task
     const bad = report?.bad[0] ?? null
@@ -318,7 +318,7 @@ class JobMaster {
     void this.workers.forgetAt(worker.name, { job: this.piece.name, secret: this.spec.secret, attempt: name })
   }
 
-  private orderOf({ name, task, isLast }: TaskAttempt): Order {
+  private orderOf({ name, task, isLast }: TaskAttempt): RunRequest {
     const { plan, piece, spec } = this
     return {
       job: piece.name,

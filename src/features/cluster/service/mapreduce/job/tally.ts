@@ -1,5 +1,5 @@
 /** The reports of a job's master to users: progress, skew and failures. */
-import { type JobProgress, PROBLEMS, type Report } from '../mapreduce-types.ts'
+import { type AttemptReport, type JobProgress, PROBLEMS } from '../mapreduce-types.ts'
 import type { JobPlan, Task } from './plan.ts'
 import type { Split } from './splits.ts'
 
@@ -21,7 +21,7 @@ export class Tally {
     this.total = splits.reduce((sum, { start, end }) => sum + end - start, 0)
   }
 
-  done({ isMap, index }: Task, { parts, hottest }: Report): void {
+  done({ isMap, index }: Task, { parts, hottest }: AttemptReport): void {
     if (!isMap || this.parts.has(index)) return
     this.parts.set(index, parts)
     if (hottest.records > 0) this.hot.set(hottest.key, (this.hot.get(hottest.key) ?? 0) + hottest.records)

@@ -3,7 +3,12 @@
 import { RpcClient } from '../../../../../distributed/rpc/index.ts'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { MAPREDUCE_PORT } from '../limits.ts'
-import { type Farewell, MapreduceV1Client, type Order, type Report } from '../mapreduce-types.ts'
+import {
+  type AttemptReport,
+  type ForgetRequest,
+  MapreduceV1Client,
+  type RunRequest,
+} from '../mapreduce-types.ts'
 import { ReplyTimeout, WORKER_CLIENT } from '../reply-timeout.ts'
 import type { MapReduceWorkerContext } from '../worker.ts'
 import type { WorkerSlot } from './plan.ts'
@@ -98,20 +103,20 @@ export class Workers {
     if (worker !== undefined) worker.restsUntilMs = this.nowMs + REST_MS
   }
 
-  async run(name: string, order: Order): Promise<Report> {
+  async run(name: string, order: RunRequest): Promise<AttemptReport> {
     const worker = this.known.get(name)
     if (worker === undefined) throw new StackError('ERR_NOT_CONNECTED', `${name} has left the cluster`)
     return ask(worker, (api, options) => api.run(order, options))
   }
 
-  async forgetAt(name: string, farewell: Farewell): Promise<void> {
+  async forgetAt(name: string, farewell: ForgetRequest): Promise<void> {
     const worker = this.known.get(name)
     if (worker === undefined || worker.slots === 0) return
     // A worker that misses this call finds out by itself.
     await ask(worker, (api, options) => api.forget(farewell, options)).catch(() => {})
   }
 
-  async forget(farewell: Farewell): Promise<void> {
+  async forget(farewell: ForgetRequest): Promise<void> {
     await Promise.all([...this.known.keys()].map(name => this.forgetAt(name, farewell)))
   }
 
