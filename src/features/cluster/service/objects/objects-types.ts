@@ -25,30 +25,30 @@ export const objectAddressXdr: XdrCodec<ObjectAddress> = xdr.struct(() => ({
 }))
 
 /** A later format has another number. */
-export type ObjectReference = { readonly format: 1; readonly place: ObjectAddress }
+export type ObjectReference = { readonly format: 1; readonly location: ObjectAddress }
 export const objectReferenceXdr: XdrCodec<ObjectReference> = xdr.union('format', xdr.uint, () => ({
-  1: { place: objectAddressXdr },
+  1: { location: objectAddressXdr },
 }))
 
-export interface Holding {
+export interface HoldRequest {
   /** a program, as long as it lives */
   readonly holder: Uint8Array
   readonly keys: readonly Key[]
 }
-export const holdingXdr: XdrCodec<Holding> = xdr.struct(() => ({
+export const holdRequestXdr: XdrCodec<HoldRequest> = xdr.struct(() => ({
   holder: xdr.opaqueFixed(16),
   keys: xdr.array(keyXdr, 1024),
 }))
 
-export interface Held {
+export interface HoldReply {
   /** hold them again before that */
   readonly ttlMs: number
   /** in the order of the keys */
-  readonly areThere: readonly boolean[]
+  readonly exists: readonly boolean[]
 }
-export const heldXdr: XdrCodec<Held> = xdr.struct(() => ({
+export const holdReplyXdr: XdrCodec<HoldReply> = xdr.struct(() => ({
   ttlMs: xdr.uint,
-  areThere: xdr.array(xdr.bool, 1024),
+  exists: xdr.array(xdr.bool, 1024),
 }))
 
 export const OBJECTS = 544239116
@@ -56,25 +56,25 @@ export const OBJECTS_V1 = 1
 
 /** The procedures of version 1 of OBJECTS. */
 export const objectsV1Procedures = rpcProcedures(544239116, 1, {
-  hold: [1, 'OBJECTS_HOLD', holdingXdr, heldXdr, 'idempotent'],
-  release: [2, 'OBJECTS_RELEASE', holdingXdr, xdr.void, 'idempotent'],
+  hold: [1, 'OBJECTS_HOLD', holdRequestXdr, holdReplyXdr, 'idempotent'],
+  release: [2, 'OBJECTS_RELEASE', holdRequestXdr, xdr.void, 'idempotent'],
 })
 
 /** Calls version 1 of OBJECTS: each method is a procedure on the other side. */
 export interface ObjectsV1Client {
   /** Keeps objects for a while. */
-  hold(argument: Holding, options?: RpcCallOptions): Promise<Held>
+  hold(argument: HoldRequest, options?: RpcCallOptions): Promise<HoldReply>
   /** Does not need them any more. */
-  release(argument: Holding, options?: RpcCallOptions): Promise<void>
+  release(argument: HoldRequest, options?: RpcCallOptions): Promise<void>
 }
 export const ObjectsV1Client = rpcClientClass<ObjectsV1Client>('ObjectsV1Client', objectsV1Procedures)
 
 /** The methods that a server of version 1 of OBJECTS implements. */
 export interface ObjectsV1Service {
   /** Keeps objects for a while. */
-  hold(argument: Holding, context: RpcContext): Awaitable<Held>
+  hold(argument: HoldRequest, context: RpcContext): Awaitable<HoldReply>
   /** Does not need them any more. */
-  release(argument: Holding, context: RpcContext): Awaitable<void>
+  release(argument: HoldRequest, context: RpcContext): Awaitable<void>
 }
 /** The dispatch table of version 1 of OBJECTS, to be registered with a server. */
 export function objectsV1Service(service: ObjectsV1Service): RpcService {

@@ -12,8 +12,8 @@ import { Timer } from '../../../../stack/base/timers.ts'
 import { ExportedObjects } from './exported.ts'
 import { invocations } from './invoke.ts'
 import {
-  type Held,
-  type Holding,
+  type HoldReply,
+  type HoldRequest,
   type ObjectAddress,
   objectReferenceXdr,
   objectsV1Service,
@@ -149,7 +149,7 @@ export class Objects {
     const key = this.exported.add(services, after(this.now, milliseconds(this.ttlMs)), onGone)
     if (!this.expiryTimer.armed) this.scheduleExpiry()
     const { address, port } = this
-    return this.xdr.encode(objectReferenceXdr, { format: 1, place: { address, port, key } })
+    return this.xdr.encode(objectReferenceXdr, { format: 1, location: { address, port, key } })
   }
 
   /**
@@ -175,16 +175,16 @@ export class Objects {
 
   private read(reference: Uint8Array): ObjectAddress {
     try {
-      return this.xdr.decode(objectReferenceXdr, reference).place
+      return this.xdr.decode(objectReferenceXdr, reference).location
     } catch (cause) {
       throw new StackError('ERR_BAD_ARGUMENT', 'these bytes are not a reference to an object', { cause })
     }
   }
 
-  private hold({ holder, keys }: Holding): Held {
+  private hold({ holder, keys }: HoldRequest): HoldReply {
     const until = after(this.now, milliseconds(this.ttlMs))
     const name = nameOf(holder)
-    return { ttlMs: this.ttlMs, areThere: keys.map(key => this.exported.hold(key, name, until)) }
+    return { ttlMs: this.ttlMs, exists: keys.map(key => this.exported.hold(key, name, until)) }
   }
 
   private scheduleExpiry(): void {

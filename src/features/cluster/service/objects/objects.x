@@ -18,24 +18,24 @@ struct object_address { string address<64>; unsigned port; key key; };
 
 /** A later format has another number. */
 union object_reference switch (unsigned format) {
-case 1: object_address place;
+case 1: object_address location;
 };
 
-struct holding {
+struct hold_request {
   opaque holder[16];                          /* a program, as long as it lives */
   key keys<OBJECTS_HELD>;
 };
 
-struct held {
+struct hold_reply {
   unsigned ttl_ms;                            /* hold them again before that */
-  bool are_there<OBJECTS_HELD>;               /* in the order of the keys */
+  bool exists<OBJECTS_HELD>;                  /* in the order of the keys */
 };
 
 program OBJECTS {
   version OBJECTS_V1 {
     /* Keeps objects for a while. @idempotent */
-    held OBJECTS_HOLD(holding) = 1;
+    hold_reply OBJECTS_HOLD(hold_request) = 1;
     /* Does not need them any more. @idempotent */
-    void OBJECTS_RELEASE(holding) = 2;
+    void OBJECTS_RELEASE(hold_request) = 2;
   } = 1;
 } = 0x20706e0c;

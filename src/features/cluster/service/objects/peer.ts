@@ -84,7 +84,7 @@ export class ObjectPeer {
 
   /** @returns for each key, whether its object exists */
   private async hold(keys: readonly Key[]): Promise<readonly boolean[]> {
-    const { areThere: arePresent, ttlMs } = await this.api.hold({ holder: this.holder, keys })
+    const { exists: arePresent, ttlMs } = await this.api.hold({ holder: this.holder, keys })
     if (this.client.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'these objects were closed')
     this.everyMs = ttlMs / RENEWALS
     this.arm(this.silence, SILENT_TIMES * ttlMs)
