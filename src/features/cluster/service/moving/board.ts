@@ -2,18 +2,18 @@
 import type { Mirrored } from '../../../../distributed/cluster/mirror.ts'
 import type { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
-import type { Place } from './moving-types.ts'
+import type { Placement } from './moving-types.ts'
 import { readStoredPlacement, type ServiceKeys } from './stored.ts'
 
 export class ServiceBoard implements Mirrored {
   readonly keys: ServiceKeys
   revision = 0n
   /** Where the service should run. */
-  home: Place | null = null
+  home: Placement | null = null
   /** Revision of the last change of {@link home}; 0 if there is none. */
   homeRevision = 0n
   /** The node that runs it. */
-  running: Place | null = null
+  running: Placement | null = null
   /** The lease of the key `running`: 0n if it was overwritten without one, and null if it does not exist. */
   runningLease: bigint | null = null
   /** The revision at which that key was made, which is the instance's number; 0 if it does not exist. */

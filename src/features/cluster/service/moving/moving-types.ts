@@ -7,20 +7,20 @@ export const SESSIONS = 1024
 export const CALLS = 4096
 export const TROUBLE_BYTES = 1000
 
-export interface Place {
+export interface Placement {
   readonly node: string
   /** why it does not run there; empty if there is none */
   readonly trouble: string
 }
-export const placeXdr: XdrCodec<Place> = xdr.struct(() => ({
+export const placementXdr: XdrCodec<Placement> = xdr.struct(() => ({
   node: xdr.string(63),
   trouble: xdr.string(1000),
 }))
 
 /** A later format has another number. */
-export type StoredPlace = { readonly format: 1; readonly place: Place }
-export const storedPlaceXdr: XdrCodec<StoredPlace> = xdr.union('format', xdr.uint, () => ({
-  1: { place: placeXdr },
+export type StoredPlacement = { readonly format: 1; readonly placement: Placement }
+export const storedPlacementXdr: XdrCodec<StoredPlacement> = xdr.union('format', xdr.uint, () => ({
+  1: { placement: placementXdr },
 }))
 
 export interface State {
@@ -39,34 +39,34 @@ export const storedStateXdr: XdrCodec<StoredState> = xdr.union('format', xdr.uin
 }))
 
 /** A call that its client may send again. */
-export interface KeptCall {
+export interface CachedCall {
   readonly xid: number
   readonly checksum: number
   readonly ran: boolean
   /** empty if there is none */
   readonly reply: Uint8Array
 }
-export const keptCallXdr: XdrCodec<KeptCall> = xdr.struct(() => ({
+export const cachedCallXdr: XdrCodec<CachedCall> = xdr.struct(() => ({
   xid: xdr.int,
   checksum: xdr.int,
   ran: xdr.bool,
   reply: xdr.opaque(65536),
 }))
 
-export interface KeptSession {
+export interface SavedSession {
   readonly request: Uint8Array
   readonly handle: Uint8Array
   readonly oldest: number | null
-  readonly calls: readonly KeptCall[]
+  readonly calls: readonly CachedCall[]
 }
-export const keptSessionXdr: XdrCodec<KeptSession> = xdr.struct(() => ({
+export const savedSessionXdr: XdrCodec<SavedSession> = xdr.struct(() => ({
   request: xdr.opaque(400),
   handle: xdr.opaque(400),
   oldest: xdr.optional(xdr.int),
-  calls: xdr.array(keptCallXdr, 4096),
+  calls: xdr.array(cachedCallXdr, 4096),
 }))
 
-export type StoredSessions = { readonly format: 1; readonly sessions: readonly KeptSession[] }
+export type StoredSessions = { readonly format: 1; readonly sessions: readonly SavedSession[] }
 export const storedSessionsXdr: XdrCodec<StoredSessions> = xdr.union('format', xdr.uint, () => ({
-  1: { sessions: xdr.array(keptSessionXdr, 1024) },
+  1: { sessions: xdr.array(savedSessionXdr, 1024) },
 }))

@@ -9,14 +9,14 @@ const SESSIONS = 1024;
 const CALLS = 4096;
 const TROUBLE_BYTES = 1000;
 
-struct place {
+struct placement {
   string node<63>;
   string trouble<TROUBLE_BYTES>;              /* why it does not run there; empty if there is none */
 };
 
 /** A later format has another number. */
-union stored_place switch (unsigned format) {
-case 1: place place;
+union stored_placement switch (unsigned format) {
+case 1: placement placement;
 };
 
 struct state {
@@ -29,20 +29,20 @@ case 1: state state;
 };
 
 /** A call that its client may send again. */
-struct kept_call {
+struct cached_call {
   int xid;
   int checksum;
   bool ran;
   opaque reply<REPLY_BYTES>;                  /* empty if there is none */
 };
 
-struct kept_session {
+struct saved_session {
   opaque request<400>;
   opaque handle<400>;
   int *oldest;
-  kept_call calls<CALLS>;
+  cached_call calls<CALLS>;
 };
 
 union stored_sessions switch (unsigned format) {
-case 1: kept_session sessions<SESSIONS>;
+case 1: saved_session sessions<SESSIONS>;
 };

@@ -5,11 +5,11 @@ import type { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import {
   CALLS,
-  type Place,
+  type Placement,
   REPLY_BYTES,
   SESSIONS,
   type State,
-  storedPlaceXdr,
+  storedPlacementXdr,
   storedSessionsXdr,
   storedStateXdr,
   TROUBLE_BYTES,
@@ -47,15 +47,15 @@ export function serviceKeys(service: string): ServiceKeys {
 }
 
 export const storedPlacement = (xdr: XdrBytes, node: string, problem = ''): Uint8Array =>
-  xdr.encode(storedPlaceXdr, { format: 1, place: { node, trouble: cut(problem) } })
+  xdr.encode(storedPlacementXdr, { format: 1, placement: { node, trouble: cut(problem) } })
 
 /** Truncates an error text to fit. A character takes at most three bytes. */
 const cut = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)
 
 /** @returns null if this version cannot read it */
-export function readStoredPlacement(xdr: XdrBytes, value: Uint8Array): Place | null {
+export function readStoredPlacement(xdr: XdrBytes, value: Uint8Array): Placement | null {
   try {
-    return xdr.decode(storedPlaceXdr, value).place
+    return xdr.decode(storedPlacementXdr, value).placement
   } catch {
     return null
   }
