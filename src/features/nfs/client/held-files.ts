@@ -4,7 +4,7 @@ import type { RpcCaller } from '../../../distributed/rpc/stub-types.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { type Begun, CacheV1Client } from '../service/cache/cache-types.ts'
+import { type BeginReply, CacheV1Client } from '../service/cache/cache-types.ts'
 import type { NfsFh3 } from '../service/protocol/nfs3-types.ts'
 
 /** Fraction of the server's lease term that the client relies on. The 10% margin allows for clock drift. */
@@ -20,7 +20,7 @@ export class HeldFiles {
   private readonly cache: CacheV1Client
   private readonly runtime: Runtime
   private readonly held = new Map<string, Held>()
-  private session: Begun | null = null
+  private session: BeginReply | null = null
   private validUntil = 0
   private isClosed = false
 
@@ -41,7 +41,7 @@ export class HeldFiles {
     return true
   }
 
-  private endOf({ termMs }: Begun, sentAt: Instant): number {
+  private endOf({ termMs }: BeginReply, sentAt: Instant): number {
     return after(sentAt, milliseconds(termMs * OWN_PART))
   }
 
@@ -57,7 +57,7 @@ export class HeldFiles {
     return all.every(one => one !== null) ? all : null
   }
 
-  private async holdOne(session: Begun, { data }: NfsFh3): Promise<Held | null> {
+  private async holdOne(session: BeginReply, { data }: NfsFh3): Promise<Held | null> {
     const key = keyOf(data)
     const known = this.held.get(key)
     if (known !== undefined) return known
@@ -71,7 +71,7 @@ export class HeldFiles {
     return null
   }
 
-  private async listen(session: Begun): Promise<void> {
+  private async listen(session: BeginReply): Promise<void> {
     for (let number = 0; !this.isClosed;) {
       const sentAt = this.runtime.clock.now()
       const options = { stepsAside: true, timeoutMs: session.termMs }

@@ -12,21 +12,24 @@ export const sessionXdr: XdrCodec<Session> = xdr.opaqueFixed(16)
 export type Handle = Uint8Array
 export const handleXdr: XdrCodec<Handle> = xdr.opaque(64)
 
-export interface Begun {
+export interface BeginReply {
   readonly session: Session
   /** how long its leases last after each CACHE_LISTEN */
   readonly termMs: number
 }
-export const begunXdr: XdrCodec<Begun> = xdr.struct(() => ({ session: sessionXdr, termMs: xdr.uint }))
+export const beginReplyXdr: XdrCodec<BeginReply> = xdr.struct(() => ({
+  session: sessionXdr,
+  termMs: xdr.uint,
+}))
 
-export interface Called {
+export interface RecallReply {
   /** false: the session has ended, and its leases with it */
   readonly isKnown: boolean
   readonly number: number
   /** that others want to change */
   readonly files: readonly Handle[]
 }
-export const calledXdr: XdrCodec<Called> = xdr.struct(() => ({
+export const recallReplyXdr: XdrCodec<RecallReply> = xdr.struct(() => ({
   isKnown: xdr.bool,
   number: xdr.uint,
   files: xdr.array(handleXdr, 1024),
@@ -37,7 +40,7 @@ export const CACHE_V1 = 1
 
 /** The procedures of version 1 of CACHE_PROGRAM. */
 export const cacheV1Procedures = rpcProcedures(544239111, 1, {
-  begin: [1, 'CACHE_BEGIN', xdr.void, begunXdr],
+  begin: [1, 'CACHE_BEGIN', xdr.void, beginReplyXdr],
   hold: [
     2,
     'CACHE_HOLD',
@@ -49,7 +52,7 @@ export const cacheV1Procedures = rpcProcedures(544239111, 1, {
     3,
     'CACHE_LISTEN',
     xdr.arguments(['argument1', sessionXdr], ['argument2', xdr.uint]),
-    calledXdr,
+    recallReplyXdr,
     'idempotent',
   ],
   end: [4, 'CACHE_END', sessionXdr, xdr.void, 'idempotent'],
@@ -58,13 +61,13 @@ export const cacheV1Procedures = rpcProcedures(544239111, 1, {
 /** Calls version 1 of CACHE_PROGRAM: each method is a procedure on the other side. */
 export interface CacheV1Client {
   /** Begins a session, which ends when it is silent for its term. */
-  begin(options?: RpcCallOptions): Promise<Begun>
+  begin(options?: RpcCallOptions): Promise<BeginReply>
   /** Asks for a lease of a file or directory. False: somebody changes it now, or there are too many. */
   hold(argument1: Session, argument2: Handle, options?: RpcCallOptions): Promise<boolean>
   /**
    * Gives back what the answer with this number named, renews all other leases, and waits for a third of the term until files are called back.
    */
-  listen(argument1: Session, argument2: number, options?: RpcCallOptions): Promise<Called>
+  listen(argument1: Session, argument2: number, options?: RpcCallOptions): Promise<RecallReply>
   /** Gives everything back. */
   end(argument: Session, options?: RpcCallOptions): Promise<void>
 }
@@ -73,13 +76,13 @@ export const CacheV1Client = rpcClientClass<CacheV1Client>('CacheV1Client', cach
 /** The methods that a server of version 1 of CACHE_PROGRAM implements. */
 export interface CacheV1Service {
   /** Begins a session, which ends when it is silent for its term. */
-  begin(context: RpcContext): Awaitable<Begun>
+  begin(context: RpcContext): Awaitable<BeginReply>
   /** Asks for a lease of a file or directory. False: somebody changes it now, or there are too many. */
   hold(argument1: Session, argument2: Handle, context: RpcContext): Awaitable<boolean>
   /**
    * Gives back what the answer with this number named, renews all other leases, and waits for a third of the term until files are called back.
    */
-  listen(argument1: Session, argument2: number, context: RpcContext): Awaitable<Called>
+  listen(argument1: Session, argument2: number, context: RpcContext): Awaitable<RecallReply>
   /** Gives everything back. */
   end(argument: Session, context: RpcContext): Awaitable<void>
 }

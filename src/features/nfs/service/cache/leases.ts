@@ -3,7 +3,7 @@
  * 1989). Every method takes the time; an operation that has to wait is retried after {@link CacheLeaseTable.onChange}.
  */
 import type { Instant } from '../../../../stack/base/time.ts'
-import type { Called, Handle } from './cache-types.ts'
+import type { Handle, RecallReply } from './cache-types.ts'
 import { FILES } from './cache-types.ts'
 
 const SESSIONS_MAX = 1_024
@@ -79,7 +79,7 @@ export class CacheLeaseTable {
   }
 
   /** Builds a recall: the leased files that other clients want to change, or the last recall again if that was lost. */
-  call(session: CacheSession, isNext: boolean): Called {
+  call(session: CacheSession, isNext: boolean): RecallReply {
     if (isNext) {
       const keys = [...session.wanted].slice(0, FILES)
       session.reported = { number: session.reported.number + 1, keys }

@@ -16,7 +16,13 @@ import type { Exported } from '../exported.ts'
 import { exportIdIn } from '../handle.ts'
 import { Createmode3, type NfsFh3, Nfsstat3, type NfsV3Service } from '../protocol/nfs3-types.ts'
 import type { NfsSite } from '../site.ts'
-import { type Begun, type CacheV1Service, type Called, cacheV1Service, type Handle } from './cache-types.ts'
+import {
+  type BeginReply,
+  type CacheV1Service,
+  cacheV1Service,
+  type Handle,
+  type RecallReply,
+} from './cache-types.ts'
 import { CacheLeaseTable } from './leases.ts'
 
 /** Term of a lease in ms: the longest that a change waits for a client that has gone. */
@@ -87,7 +93,7 @@ export class CacheLeases implements CacheV1Service {
 
   // ---- what clients ask
 
-  begin(context: RpcContext): Begun {
+  begin(context: RpcContext): BeginReply {
     const session = randomBytes(16)
     const isTaken = this.site.serves(context) && this.table.begin(idOf(session), this.in(this.termMs))
     this.arm()
@@ -103,7 +109,7 @@ export class CacheLeases implements CacheV1Service {
     return holder !== null && this.unnamed === 0 && this.table.hold(holder, key, handle)
   }
 
-  async listen(id: Uint8Array, number: number, context: RpcContext): Promise<Called> {
+  async listen(id: Uint8Array, number: number, context: RpcContext): Promise<RecallReply> {
     const session = this.table.find(idOf(id))
     if (session === null) return { isKnown: false, number: 0, files: [] }
     session.endsAt = this.in(this.termMs)
