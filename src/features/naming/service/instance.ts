@@ -4,7 +4,7 @@ import type { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import { parseAddress } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isLabel, isServiceName, SERVICE_LETTERS_MAX } from './limits.ts'
-import { ADDRESSES, type Health, storedXdr, TEXT_BYTES, TEXTS } from './naming-types.ts'
+import { ADDRESSES, type Health, storedEntryXdr, TEXT_BYTES, TEXTS } from './naming-types.ts'
 
 /**
  * Health of an instance: `well` is healthy, and `ill` is unhealthy. An instance that is `leaving` finishes its current
@@ -115,7 +115,7 @@ export function storedInstance(xdr: XdrBytes, given: InstanceFields): Uint8Array
     texts,
     health: HEALTHS.indexOf(health) as Health,
   }
-  return xdr.encode(storedXdr, { format: 1, entry })
+  return xdr.encode(storedEntryXdr, { format: 1, entry })
 }
 
 /** @returns null if this version cannot read it */
@@ -125,7 +125,7 @@ export function readInstance(
   value: Uint8Array,
 ): Instance | null {
   try {
-    const { texts, isUdp, health, ...rest } = xdr.decode(storedXdr, value).entry
+    const { texts, isUdp, health, ...rest } = xdr.decode(storedEntryXdr, value).entry
     return {
       ...rest,
       ...parsed,

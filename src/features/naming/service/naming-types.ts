@@ -15,8 +15,8 @@ export interface Text {
 export const textXdr: XdrCodec<Text> = xdr.struct(() => ({ name: xdr.string(63), value: xdr.string(1024) }))
 
 export const Health = {
-  WELL: 0,
-  ILL: 1,
+  HEALTHY: 0,
+  UNHEALTHY: 1,
   LEAVING: 2,
 } as const
 export type Health = (typeof Health)[keyof typeof Health]
@@ -42,5 +42,7 @@ export const entryXdr: XdrCodec<Entry> = xdr.struct(() => ({
 }))
 
 /** A later format has another number: who does not know it leaves the entry out. */
-export type Stored = { readonly format: 1; readonly entry: Entry }
-export const storedXdr: XdrCodec<Stored> = xdr.union('format', xdr.uint, () => ({ 1: { entry: entryXdr } }))
+export type StoredEntry = { readonly format: 1; readonly entry: Entry }
+export const storedEntryXdr: XdrCodec<StoredEntry> = xdr.union('format', xdr.uint, () => ({
+  1: { entry: entryXdr },
+}))

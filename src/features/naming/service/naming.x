@@ -11,7 +11,7 @@ typedef string address<64>;
 
 struct text { string name<63>; string value<TEXT_BYTES>; };
 
-enum health { WELL = 0, ILL = 1, LEAVING = 2 };
+enum health { HEALTHY = 0, UNHEALTHY = 1, LEAVING = 2 };
 
 struct entry {
   address addresses<ADDRESSES>;
@@ -24,6 +24,6 @@ struct entry {
 };
 
 /** A later format has another number: who does not know it leaves the entry out. */
-union stored switch (unsigned format) {
+union stored_entry switch (unsigned format) {
 case 1: entry entry;
 };
