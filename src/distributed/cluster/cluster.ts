@@ -4,11 +4,11 @@ import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { XdrCodec } from '../rpc/xdr/index.ts'
 import type { ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
 import {
-  type Drops,
-  dropsXdr,
-  type Piece,
+  type DropCount,
+  dropCountXdr,
+  type PieceAssignment,
   type Presence,
-  pieceXdr,
+  pieceAssignmentXdr,
   presenceXdr,
   type View,
   viewXdr,
@@ -23,7 +23,7 @@ export interface Present extends Presence {
 }
 
 /** A piece of work, as it was at a revision. */
-export interface KnownPiece extends Piece {
+export interface KnownPiece extends PieceAssignment {
   readonly group: string
   readonly name: string
   readonly revision: bigint
@@ -48,7 +48,7 @@ export class Cluster {
   readonly present = new Map<string, Present>()
   /** Pieces of work by GROUP/NAME. */
   readonly pieces = new Map<string, KnownPiece>()
-  readonly drops = new Map<string, Drops & { readonly revision: bigint }>()
+  readonly drops = new Map<string, DropCount & { readonly revision: bigint }>()
   /** Incarnations that dropped out, by member name. Excludes members that left cleanly. */
   readonly gone = new BoundedMap<string, bigint>(GONE_MAX)
   /** Reasons why members cannot do a kind of work now, by MEMBER/KIND. */
@@ -108,11 +108,11 @@ export class Cluster {
       if (presence === null || value.lease === 0n) this.leave(name)
       else this.present.set(name, { ...presence, name, incarnation })
     } else if (folder === 'drops') {
-      const drops = this.read(dropsXdr, value)
+      const drops = this.read(dropCountXdr, value)
       if (drops !== null) this.drops.set(name, { ...drops, revision })
       if ((this.gone.get(name) ?? 0n) <= (drops?.last ?? -1n)) this.gone.delete(name)
     } else if (folder === 'work') {
-      const piece = this.read(pieceXdr, value)
+      const piece = this.read(pieceAssignmentXdr, value)
       const [group = '', rest = ''] = name.split(/\/(.*)/s)
       const known = this.pieces.get(name)
       // A new owner's number is at least the revision of the value that it replaces.

@@ -14,7 +14,7 @@ import type { AssignmentRule } from './assign.ts'
 import type { Cluster } from './cluster.ts'
 import { assignmentMark, proposalMark } from './marks.ts'
 import type { MemberSession } from './member-session.ts'
-import { dropsXdr, pieceXdr, type View, viewXdr } from './member-types.ts'
+import { dropCountXdr, pieceAssignmentXdr, type View, viewXdr } from './member-types.ts'
 import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
 import { delegated, hasMaster, nextView, successors } from './views.ts'
 import { changesOfWork, type PieceChange } from './work.ts'
@@ -132,7 +132,7 @@ export class Decider {
     const { incarnation } = this.session
     const operations: Operation[] = changes.map(({ before, now }) => {
       const key = keys.work(`${before.group}/${before.name}`)
-      const change = now === null ? remove(key) : put(key, xdr.encode(pieceXdr, now))
+      const change = now === null ? remove(key) : put(key, xdr.encode(pieceAssignmentXdr, now))
       return ifUnchanged(key, before.revision, change)
     })
     if (next !== null) operations.push(put(keys.view, xdr.encode(viewXdr, next)))
@@ -159,7 +159,7 @@ export class Decider {
       await doIf(
         this.session.store,
         [unchanged(key, before?.revision ?? 0n)],
-        [put(key, xdr.encode(dropsXdr, drops), lease)],
+        [put(key, xdr.encode(dropCountXdr, drops), lease)],
       )
     }
   }

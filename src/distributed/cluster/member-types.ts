@@ -9,11 +9,11 @@ export type Name = string
 export const nameXdr: XdrCodec<Name> = xdr.string(63)
 
 /** Work of this group is done here. */
-export interface Served {
+export interface ServedGroup {
   readonly group: Name
   readonly weight: number
 }
-export const servedXdr: XdrCodec<Served> = xdr.struct(() => ({ group: nameXdr, weight: xdr.uint }))
+export const servedGroupXdr: XdrCodec<ServedGroup> = xdr.struct(() => ({ group: nameXdr, weight: xdr.uint }))
 
 /** here/NAME: written by the member itself. It ends with the member's lease. */
 export interface Presence {
@@ -23,14 +23,14 @@ export interface Presence {
   readonly latencyUs: number
   /** gives its work away, and goes then */
   readonly isLeaving: boolean
-  readonly serves: readonly Served[]
+  readonly serves: readonly ServedGroup[]
 }
 export const presenceXdr: XdrCodec<Presence> = xdr.struct(() => ({
   address: xdr.string(64),
   heartbeatMs: xdr.uint,
   latencyUs: xdr.uint,
   isLeaving: xdr.bool,
-  serves: xdr.array(servedXdr, 64),
+  serves: xdr.array(servedGroupXdr, 64),
 }))
 
 /** A member in the view of a cluster. Its incarnation changes each time that it joins. */
@@ -68,7 +68,7 @@ export const viewXdr: XdrCodec<View> = xdr.struct(() => ({
 }))
 
 /** work/GROUP/NAME */
-export interface Piece {
+export interface PieceAssignment {
   /** 0 before the first one */
   readonly owner: bigint
   /** larger for each owner: what a `Fence` checks */
@@ -78,7 +78,7 @@ export interface Piece {
   /** the owner removes it when it has stopped */
   readonly isOver: boolean
 }
-export const pieceXdr: XdrCodec<Piece> = xdr.struct(() => ({
+export const pieceAssignmentXdr: XdrCodec<PieceAssignment> = xdr.struct(() => ({
   owner: xdr.hyper,
   number: xdr.hyper,
   next: xdr.hyper,
@@ -86,8 +86,8 @@ export const pieceXdr: XdrCodec<Piece> = xdr.struct(() => ({
 }))
 
 /** drops/NAME: ends when the member was well for a while. */
-export interface Drops {
+export interface DropCount {
   readonly count: number
   readonly last: bigint
 }
-export const dropsXdr: XdrCodec<Drops> = xdr.struct(() => ({ count: xdr.uint, last: xdr.hyper }))
+export const dropCountXdr: XdrCodec<DropCount> = xdr.struct(() => ({ count: xdr.uint, last: xdr.hyper }))

@@ -15,7 +15,7 @@ import { Decider } from './decider.ts'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
 import { outMark, viewRoleMark } from './marks.ts'
 import { MemberSession, TTL_HEARTBEATS } from './member-session.ts'
-import type { Served, View } from './member-types.ts'
+import type { ServedGroup, View } from './member-types.ts'
 import { Mirror } from './mirror.ts'
 import { checkName, checkPieceName, clusterKeys } from './names.ts'
 import { Piece } from './piece.ts'
@@ -120,7 +120,7 @@ export class Member {
   private readonly mirror: Mirror
   private readonly programs = new Map<string, Program>()
   /** Replaced with a new array on each change. */
-  private serves: readonly Served[] = []
+  private serves: readonly ServedGroup[] = []
   private readonly running = new Map<string, PieceRun>()
   /** Running activities other than pieces of work. */
   private readonly acts = new Set<Piece>()

@@ -9,7 +9,7 @@ const GROUPS = 64;
 typedef string name<NAME_BYTES>;
 
 /** Work of this group is done here. */
-struct served { name group; unsigned weight; };
+struct served_group { name group; unsigned weight; };
 
 /** here/NAME: written by the member itself. It ends with the member's lease. */
 struct presence {
@@ -17,7 +17,7 @@ struct presence {
   unsigned heartbeat_ms;
   unsigned latency_us;                        /* of heartbeats, as it was last told; 0 if it was not yet */
   bool is_leaving;                            /* gives its work away, and goes then */
-  served serves<GROUPS>;
+  served_group serves<GROUPS>;
 };
 
 /** A member in the view of a cluster. Its incarnation changes each time that it joins. */
@@ -35,7 +35,7 @@ struct view {
 };
 
 /** work/GROUP/NAME */
-struct piece {
+struct piece_assignment {
   hyper owner;                                /* 0 before the first one */
   hyper number;                               /* larger for each owner: what a `Fence` checks */
   hyper next;                                 /* the owner gives it to this member when it has stopped; 0 for nobody */
@@ -43,4 +43,4 @@ struct piece {
 };
 
 /** drops/NAME: ends when the member was well for a while. */
-struct drops { unsigned count; hyper last; };
+struct drop_count { unsigned count; hyper last; };

@@ -5,18 +5,18 @@ import type { StoreClient } from '../store/client/client.ts'
 import { maybeDone } from '../store/client/unanswered.ts'
 import { EVERYTHING } from '../store/protocol/requests.ts'
 import { type Operation, OperationKind } from '../store/protocol/store-types.ts'
-import { type Piece, pieceXdr } from './member-types.ts'
+import { type PieceAssignment, pieceAssignmentXdr } from './member-types.ts'
 import { doIf, ifUnchanged, put } from './steps.ts'
 
 /** Maximum attempts to add pieces that others are changing. */
 const ATTEMPTS_MAX = 10
-const UNOWNED: Piece = { owner: 0n, number: 0n, next: 0n, isOver: false }
+const UNOWNED: PieceAssignment = { owner: 0n, number: 0n, next: 0n, isOver: false }
 
 /** A piece to write, if its key still has this revision. */
 interface Addition {
   readonly key: string
   readonly revision: bigint
-  readonly piece: Piece
+  readonly piece: PieceAssignment
 }
 
 /** Creates the missing pieces, and takes back the removal of those whose owners are still stopping. */
@@ -38,7 +38,7 @@ export async function addPieces(store: StoreClient, xdr: XdrBytes, keys: readonl
 async function write(store: StoreClient, xdr: XdrBytes, additions: readonly Addition[]): Promise<string[]> {
   if (additions.length === 0) return []
   const operations = additions.map(({ key, revision, piece }) =>
-    ifUnchanged(key, revision, put(key, xdr.encode(pieceXdr, piece))),
+    ifUnchanged(key, revision, put(key, xdr.encode(pieceAssignmentXdr, piece))),
   )
   const { result } = await doIf(store, [], operations)
   return result.results.flatMap((done, at) =>
@@ -53,7 +53,7 @@ async function stillToAdd(store: StoreClient, xdr: XdrBytes, keys: readonly stri
     const key = keys[at]!
     const found = read.kind === OperationKind.RANGE ? read.range.values[0] : undefined
     if (found === undefined) return [{ key, revision: 0n, piece: UNOWNED }]
-    const piece = xdr.decode(pieceXdr, found.value)
+    const piece = xdr.decode(pieceAssignmentXdr, found.value)
     return piece.isOver ? [{ key, revision: found.modRevision, piece: { ...piece, isOver: false } }] : []
   })
 }
@@ -63,7 +63,11 @@ export function removePieces(store: StoreClient, xdr: XdrBytes, keys: readonly s
   return store.transact(async txn => {
     for (const key of keys) {
       const value = await txn.get(key)
-      if (value !== null) txn.put(key, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, value), isOver: true }))
+      if (value !== null)
+        txn.put(
+          key,
+          xdr.encode(pieceAssignmentXdr, { ...xdr.decode(pieceAssignmentXdr, value), isOver: true }),
+        )
     }
   })
 }

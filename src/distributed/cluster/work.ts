@@ -2,12 +2,12 @@
 import type { Assigned, AssignmentRule, Taker } from './assign.ts'
 import type { Cluster, KnownPiece, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
-import type { Piece, View } from './member-types.ts'
+import type { PieceAssignment, View } from './member-types.ts'
 
 /** A piece's old and new state; null: it is removed. */
 export interface PieceChange {
   readonly before: KnownPiece
-  readonly now: Piece | null
+  readonly now: PieceAssignment | null
 }
 
 /** Factor on the weight of a slow member. */
@@ -101,7 +101,7 @@ function changesOfGroup(
   return changes
 }
 
-export const pieceOf = ({ owner, number, next, isOver }: KnownPiece): Piece => ({
+export const pieceOf = ({ owner, number, next, isOver }: KnownPiece): PieceAssignment => ({
   owner,
   number,
   next,

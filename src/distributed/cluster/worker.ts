@@ -10,7 +10,7 @@ import type { Operation } from '../store/protocol/store-types.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
 import { startMark } from './marks.ts'
 import type { MemberSession } from './member-session.ts'
-import { pieceXdr } from './member-types.ts'
+import { pieceAssignmentXdr } from './member-types.ts'
 import { Piece } from './piece.ts'
 import { doIf, ifUnchanged, put, remove, valueBetween } from './steps.ts'
 
@@ -120,7 +120,9 @@ export class PieceWorker {
     const { store, lease, incarnation: owner } = this.session
     // A stored piece begins with its owner and number, so these two values enclose it whatever the rest is.
     const first = (of: bigint): Uint8Array =>
-      xdr.encode(pieceXdr, { owner, number: of, next: 0n, isOver: false }).slice(0, OWNER_AND_NUMBER_BYTES)
+      xdr
+        .encode(pieceAssignmentXdr, { owner, number: of, next: 0n, isOver: false })
+        .slice(0, OWNER_AND_NUMBER_BYTES)
     const compares = valueBetween(cluster.keys.work(key), first(number), first(number + 1n))
     const message = `the piece ${key} has moved or is removed, and this was its former owner`
     return StoreClient.fenced(store, lease.grant, { compares, hasEnded, message })
@@ -168,7 +170,9 @@ export class PieceWorker {
       if (piece.isOver || isFinished) operations.push(ifUnchanged(location, piece.revision, remove(location)))
       else if (piece.next !== 0n) {
         const now = { owner: piece.next, number: cluster.revision, next: 0n, isOver: false }
-        operations.push(ifUnchanged(location, piece.revision, put(location, xdr.encode(pieceXdr, now))))
+        operations.push(
+          ifUnchanged(location, piece.revision, put(location, xdr.encode(pieceAssignmentXdr, now))),
+        )
       }
     }
     if (operations.length === 0 || this.session.signal.aborted) return

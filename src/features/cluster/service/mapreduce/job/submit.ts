@@ -1,6 +1,6 @@
 /** Submits a job to a cluster, and reports its progress. */
 
-import { pieceXdr } from '../../../../../distributed/cluster/member-types.ts'
+import { pieceAssignmentXdr } from '../../../../../distributed/cluster/member-types.ts'
 import { clusterKeys } from '../../../../../distributed/cluster/names.ts'
 import { put, remove, unchanged } from '../../../../../distributed/cluster/steps.ts'
 import { XdrBytes } from '../../../../../distributed/rpc/xdr/bytes.ts'
@@ -90,7 +90,7 @@ export async function submitJob(
         ? remove(ofSources)
         : put(ofSources, xdr.encode(storedSourcesXdr, { format: 1, sources })),
       remove(sizesKey(cluster, job)),
-      put(work, xdr.encode(pieceXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })),
+      put(work, xdr.encode(pieceAssignmentXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })),
     ],
     failure: [],
   })
@@ -164,7 +164,11 @@ function removeUnless(
     const state = stored === null ? null : xdr.decode(jobStateXdr, stored)
     if (state !== null && isKept(state)) return state
     // Only mark the job's work entry as over: the master removes the entry once it has stopped.
-    if (chunk !== null) txn.put(work, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, chunk), isOver: true }))
+    if (chunk !== null)
+      txn.put(
+        work,
+        xdr.encode(pieceAssignmentXdr, { ...xdr.decode(pieceAssignmentXdr, chunk), isOver: true }),
+      )
     for (const keyOf of [specKey, stateKey, sourcesKey, sizesKey]) txn.remove(keyOf(cluster, job))
     return null
   })
