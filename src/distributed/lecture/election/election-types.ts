@@ -91,13 +91,13 @@ export const stepXdr: XdrCodec<Step> = xdr.struct(() => ({
   members: xdr.uint,
 }))
 
-export interface Question {
+export interface ProgressRequest {
   /** whatever happens after the answer has a larger one */
   readonly time: number
   /** steps with larger numbers are wanted */
   readonly after: number
 }
-export const questionXdr: XdrCodec<Question> = xdr.struct(() => ({
+export const progressRequestXdr: XdrCodec<ProgressRequest> = xdr.struct(() => ({
   time: xdr.uhyperNumber,
   after: xdr.uhyperNumber,
 }))
@@ -105,7 +105,7 @@ export const questionXdr: XdrCodec<Question> = xdr.struct(() => ({
 export type MemberName = string
 export const memberNameXdr: XdrCodec<MemberName> = xdr.string(63)
 
-export interface Progress {
+export interface ProgressReply {
   readonly names: readonly MemberName[]
   readonly self: number
   readonly rule: string
@@ -117,7 +117,7 @@ export interface Progress {
   /** in order; the oldest are forgotten */
   readonly steps: readonly Step[]
 }
-export const progressXdr: XdrCodec<Progress> = xdr.struct(() => ({
+export const progressReplyXdr: XdrCodec<ProgressReply> = xdr.struct(() => ({
   names: xdr.array(memberNameXdr, 30),
   self: xdr.int,
   rule: xdr.string(15),
@@ -127,39 +127,39 @@ export const progressXdr: XdrCodec<Progress> = xdr.struct(() => ({
   steps: xdr.array(stepXdr, 256),
 }))
 
-export const Heard = {
-  HEARD: 0,
+export const ReceiveStatus = {
+  RECEIVED: 0,
   OTHER_GROUP: 1,
   NOT_READY: 2,
 } as const
-export type Heard = (typeof Heard)[keyof typeof Heard]
-export const heardXdr: XdrCodec<Heard> = xdr.enum(Heard)
+export type ReceiveStatus = (typeof ReceiveStatus)[keyof typeof ReceiveStatus]
+export const receiveStatusXdr: XdrCodec<ReceiveStatus> = xdr.enum(ReceiveStatus)
 
 export const ELECTION = 544239107
 export const ELECTION_V1 = 1
 
 /** The procedures of version 1 of ELECTION. */
 export const electionV1Procedures = rpcProcedures(544239107, 1, {
-  say: [1, 'ELECTION_SAY', voteXdr, heardXdr, 'idempotent'],
+  say: [1, 'ELECTION_SAY', voteXdr, receiveStatusXdr, 'idempotent'],
   call: [2, 'ELECTION_CALL', xdr.void, xdr.uint],
-  progress: [3, 'ELECTION_PROGRESS', questionXdr, progressXdr, 'idempotent'],
+  progress: [3, 'ELECTION_PROGRESS', progressRequestXdr, progressReplyXdr, 'idempotent'],
 })
 
 /** Calls version 1 of ELECTION: each method is a procedure on the other side. */
 export interface ElectionV1Client {
-  say(argument: Vote, options?: RpcCallOptions): Promise<Heard>
+  say(argument: Vote, options?: RpcCallOptions): Promise<ReceiveStatus>
   /** begins an election unless one is under way; its number */
   call(options?: RpcCallOptions): Promise<number>
-  progress(argument: Question, options?: RpcCallOptions): Promise<Progress>
+  progress(argument: ProgressRequest, options?: RpcCallOptions): Promise<ProgressReply>
 }
 export const ElectionV1Client = rpcClientClass<ElectionV1Client>('ElectionV1Client', electionV1Procedures)
 
 /** The methods that a server of version 1 of ELECTION implements. */
 export interface ElectionV1Service {
-  say(argument: Vote, context: RpcContext): Awaitable<Heard>
+  say(argument: Vote, context: RpcContext): Awaitable<ReceiveStatus>
   /** begins an election unless one is under way; its number */
   call(context: RpcContext): Awaitable<number>
-  progress(argument: Question, context: RpcContext): Awaitable<Progress>
+  progress(argument: ProgressRequest, context: RpcContext): Awaitable<ProgressReply>
 }
 /** The dispatch table of version 1 of ELECTION, to be registered with a server. */
 export function electionV1Service(service: ElectionV1Service): RpcService {

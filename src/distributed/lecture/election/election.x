@@ -38,14 +38,14 @@ struct step {
   unsigned members;                           /* who acknowledged, or who agrees: a bit each */
 };
 
-struct question {
+struct progress_request {
   unsigned hyper time;                        /* @number whatever happens after the answer has a larger one */
   unsigned hyper after;                       /* @number steps with larger numbers are wanted */
 };
 
 typedef string member_name<63>;
 
-struct progress {
+struct progress_reply {
   member_name names<MEMBERS>;
   int self;
   string rule<15>;
@@ -55,12 +55,12 @@ struct progress {
   step steps<STEPS>;                          /* in order; the oldest are forgotten */
 };
 
-enum heard { HEARD = 0, OTHER_GROUP = 1, NOT_READY = 2 };
+enum receive_status { RECEIVED = 0, OTHER_GROUP = 1, NOT_READY = 2 };
 
 program ELECTION {
   version ELECTION_V1 {
-    heard ELECTION_SAY(vote) = 1;             /* @idempotent */
+    receive_status ELECTION_SAY(vote) = 1;    /* @idempotent */
     unsigned ELECTION_CALL(void) = 2;         /* begins an election unless one is under way; its number */
-    progress ELECTION_PROGRESS(question) = 3; /* @idempotent */
+    progress_reply ELECTION_PROGRESS(progress_request) = 3; /* @idempotent */
   } = 1;
 } = 0x20706e03;

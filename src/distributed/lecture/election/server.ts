@@ -17,9 +17,9 @@ import { type ElectionMessage, restartMember, startMember } from './election.ts'
 import { ElectionFile, type StoredElection } from './election-file.ts'
 import {
   electionV1Service,
-  Heard,
-  type Progress,
-  type Question,
+  type ProgressReply,
+  type ProgressRequest,
+  ReceiveStatus,
   STEPS,
   type Step,
   StepKind,
@@ -230,14 +230,14 @@ export class ElectionServer {
     return this.state.election
   }
 
-  private receiveVote(vote: Vote): Heard {
+  private receiveVote(vote: Vote): ReceiveStatus {
     const { names, self } = this
     const isOther = vote.from >= 0 && vote.from < names.length && vote.from !== self
-    if (vote.group !== this.group || vote.to !== self || !isOther) return Heard.OTHER_GROUP
-    if (this.waiting >= WAITING_MAX) return Heard.NOT_READY
+    if (vote.group !== this.group || vote.to !== self || !isOther) return ReceiveStatus.OTHER_GROUP
+    if (this.waiting >= WAITING_MAX) return ReceiveStatus.NOT_READY
     this.time = Math.max(this.time, vote.time)
     void this.change(state => this.afterVote(state, vote)).catch(() => {})
-    return Heard.HEARD
+    return ReceiveStatus.RECEIVED
   }
 
   private afterVote(state: State, vote: Vote): State & PacedStep {
@@ -293,7 +293,7 @@ export class ElectionServer {
     }
   }
 
-  private progress({ time, after: last }: Question): Progress {
+  private progress({ time, after: last }: ProgressRequest): ProgressReply {
     this.time = Math.max(this.time, time)
     const { names, self, rule, steps } = this
     const { election, paced } = this.state

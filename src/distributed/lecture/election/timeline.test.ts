@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type Progress, type Step, StepKind } from './election-types.ts'
+import { type ProgressReply, type Step, StepKind } from './election-types.ts'
 import { ElectionTimeline } from './timeline.ts'
 
 const NOTHING = { election: 1, round: 1, kind: StepKind.ENTERS, who: -1, by: -1, members: 0 }
@@ -21,7 +21,7 @@ class Asked {
     return step
   }
 
-  answer({ time, after }: { time: number; after: number }): Progress {
+  answer({ time, after }: { time: number; after: number }): ProgressReply {
     this.time = Math.max(this.time, time)
     const steps = this.steps.filter(step => step.time > after)
     return { names: ['a', 'b'], self: this.member, rule: '', election: 1, round: 1, winner: -1, steps }

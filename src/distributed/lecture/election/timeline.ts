@@ -1,5 +1,5 @@
 /** Merges the steps of several members into causal order, from answers that arrive piecemeal. */
-import type { Progress, Question, Step } from './election-types.ts'
+import type { ProgressReply, ProgressRequest, Step } from './election-types.ts'
 
 export class ElectionTimeline {
   /** The largest time that any member reported. */
@@ -12,13 +12,13 @@ export class ElectionTimeline {
    * Begins a round of queries, one per member. After receiving its query, a member stamps all new steps with a later
    * time.
    */
-  ask(): (member: string) => Question {
+  ask(): (member: string) => ProgressRequest {
     this.asked = this.time
     return member => ({ time: this.asked, after: this.last.get(member) ?? 0 })
   }
 
   /** @returns the steps whose order is final, unless a member that did not answer has earlier ones */
-  take(answers: ReadonlyMap<string, Progress>): readonly Step[] {
+  take(answers: ReadonlyMap<string, ProgressReply>): readonly Step[] {
     for (const [member, { steps }] of answers) {
       const last = steps.at(-1)
       if (last === undefined) continue

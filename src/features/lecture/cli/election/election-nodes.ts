@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import {
   ElectionV1Client,
-  type Progress,
+  type ProgressReply,
   type Step,
 } from '../../../../distributed/lecture/election/election-types.ts'
 import { ELECTION_PORT } from '../../../../distributed/lecture/election/settings.ts'
@@ -26,7 +26,7 @@ const ANSWER_MS = 1_000
 const PROPAGATION_MS = 2_000
 const HINT = 'a node is a member if its file has services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}'
 
-type Answers = ReadonlyMap<string, Progress>
+type Answers = ReadonlyMap<string, ProgressReply>
 
 export async function electAmongNodes(invocation: Invocation): Promise<number> {
   const { args, out, host, signal } = invocation
@@ -73,7 +73,7 @@ class Watch {
       const answers = await this.poll()
       for (const step of this.timeline.take(answers)) if (step.election === election) onStep(step)
       const all = [...answers.values()]
-      const knows = (one: Progress): boolean => one.election > election || one.winner !== NOBODY
+      const knows = (one: ProgressReply): boolean => one.election > election || one.winner !== NOBODY
       const isKnown = all.some(one => one.election >= election && knows(one))
       if (isKnown && !isWon) endsAt = Math.min(endsAt, performance.now() + PROPAGATION_MS)
       isWon ||= isKnown
@@ -88,7 +88,7 @@ class Watch {
 
   private async poll(): Promise<Answers> {
     const question = this.timeline.ask()
-    const answers = new Map<string, Progress>()
+    const answers = new Map<string, ProgressReply>()
     await Promise.all(
       [...this.members].map(async ([name, [socket, member]]) => {
         if (!existsSync(socket)) return
