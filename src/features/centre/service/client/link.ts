@@ -79,7 +79,7 @@ class RemoteCentre implements CentreLink {
     const send = (): Promise<CentreReply> =>
       this.call(centreV1Procedures.follow, text, signal, HOLD_MS + GRACE_MS)
     let reply = await send()
-    if (reply.outcome === CentreOutcome.NEEDS_OWN) {
+    if (reply.outcome === CentreOutcome.NEEDS_NODE_FILE) {
       this.sentOwn = null
       reply = await send()
     }

@@ -5,7 +5,7 @@ import { type XdrCodec, xdr } from '../../../../distributed/rpc/xdr/index.ts'
 
 export const REPORT_BYTES = 131072
 export const REQUEST_BYTES = 2097152
-export const ANSWER_BYTES = 4000000
+export const REPLY_BYTES = 4000000
 
 export const CentreOutcome = {
   DONE: 0,
@@ -13,7 +13,7 @@ export const CentreOutcome = {
   /** this centre is not the active one, and has done nothing */
   STANDBY: 2,
   /** send the report again, with the node's own file */
-  NEEDS_OWN: 3,
+  NEEDS_NODE_FILE: 3,
   /** send the command again, as a change */
   NEEDS_CHANGE: 4,
   /** other nodes are downloading: ask again to keep the place in the queue */
@@ -65,7 +65,7 @@ export type CentreReply =
   | { readonly outcome: typeof CentreOutcome.DONE; readonly body: Uint8Array }
   | { readonly outcome: typeof CentreOutcome.REFUSED; readonly refusal: CentreRefusal }
   | { readonly outcome: typeof CentreOutcome.STANDBY; readonly active: ActiveCentre | null }
-  | { readonly outcome: typeof CentreOutcome.NEEDS_OWN }
+  | { readonly outcome: typeof CentreOutcome.NEEDS_NODE_FILE }
   | { readonly outcome: typeof CentreOutcome.NEEDS_CHANGE }
   | { readonly outcome: typeof CentreOutcome.QUEUED }
   | { readonly outcome: typeof CentreOutcome.OTHER_STORE; readonly store: CentreStore }
@@ -73,7 +73,7 @@ export const centreReplyXdr: XdrCodec<CentreReply> = xdr.union('outcome', centre
   [CentreOutcome.DONE]: { body: xdr.opaque(4000000) },
   [CentreOutcome.REFUSED]: { refusal: centreRefusalXdr },
   [CentreOutcome.STANDBY]: { active: xdr.optional(activeCentreXdr) },
-  [CentreOutcome.NEEDS_OWN]: {},
+  [CentreOutcome.NEEDS_NODE_FILE]: {},
   [CentreOutcome.NEEDS_CHANGE]: {},
   [CentreOutcome.QUEUED]: {},
   [CentreOutcome.OTHER_STORE]: { store: centreStoreXdr },

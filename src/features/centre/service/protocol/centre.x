@@ -2,13 +2,13 @@
 
 const REPORT_BYTES = 131072;
 const REQUEST_BYTES = 2097152;
-const ANSWER_BYTES = 4000000;
+const REPLY_BYTES = 4000000;
 
 enum centre_outcome {
   DONE = 0,
   REFUSED = 1,
   STANDBY = 2,                                /* this centre is not the active one, and has done nothing */
-  NEEDS_OWN = 3,                              /* send the report again, with the node's own file */
+  NEEDS_NODE_FILE = 3,                        /* send the report again, with the node's own file */
   NEEDS_CHANGE = 4,                           /* send the command again, as a change */
   QUEUED = 5,                                 /* other nodes are downloading: ask again to keep the place in the queue */
   OTHER_STORE = 6                             /* the report names another store than this centre's, and was dropped */
@@ -26,10 +26,10 @@ struct centre_store {
 };
 
 union centre_reply switch (centre_outcome outcome) {
-case DONE: opaque body<ANSWER_BYTES>;
+case DONE: opaque body<REPLY_BYTES>;
 case REFUSED: centre_refusal refusal;
 case STANDBY: active_centre *active;
-case NEEDS_OWN: void;
+case NEEDS_NODE_FILE: void;
 case NEEDS_CHANGE: void;
 case QUEUED: void;
 case OTHER_STORE: centre_store store;

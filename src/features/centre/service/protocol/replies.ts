@@ -2,15 +2,15 @@
 
 import { asSentRefusal, errorOfSent } from '../../../../distributed/rpc/sent-refusal.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { ANSWER_BYTES, CentreOutcome, type CentreReply } from './centre-types.ts'
+import { CentreOutcome, type CentreReply, REPLY_BYTES } from './centre-types.ts'
 
 export const doneReply = (body: Uint8Array): CentreReply => ({ outcome: CentreOutcome.DONE, body })
 
 /** @throws StackError `ERR_MSG_TOO_LONG` */
 export function jsonReply(value: unknown): CentreReply {
   const body = Buffer.from(JSON.stringify(value ?? null))
-  if (body.length <= ANSWER_BYTES) return doneReply(body)
-  throw new StackError('ERR_MSG_TOO_LONG', `the answer has more than ${ANSWER_BYTES} bytes`, {
+  if (body.length <= REPLY_BYTES) return doneReply(body)
+  throw new StackError('ERR_MSG_TOO_LONG', `the answer has more than ${REPLY_BYTES} bytes`, {
     hint: 'ask for less at a time',
   })
 }

@@ -97,7 +97,7 @@ export class NodeTable {
         hint: 'raise services.centre.maxNodes, or remove old ones with "putnext centre forget"',
       })
     const isSameIncarnation = before?.report.life === report.life
-    if (own === undefined && !isSameIncarnation) return { outcome: CentreOutcome.NEEDS_OWN }
+    if (own === undefined && !isSameIncarnation) return { outcome: CentreOutcome.NEEDS_NODE_FILE }
     const isNew = before?.isPresent !== true
     // A life that is known only from the store has not called this centre, so it is no sign of a twin.
     const hasCalled = this.hasCalled(name)
