@@ -24,11 +24,12 @@ const VALUE_CHARACTERS = 60
 
 export const declarationOf = (statement: SyntaxNode): SyntaxNode => statement['declaration'] ?? statement
 
-/** The source of a node on one line, without comments. */
+/** The source of a node on one line, without comments and without internal members of one line. */
 function codeOf(text: string, node: SyntaxNode | null | undefined): string {
   if (!node) return ''
   return text
     .slice(node['start'], node['end'])
+    .replace(/\/\*\*.*@internal \*\/\n.*/g, '')
     .replace(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*/g, '')
     .replace(/\breadonly (?=\w+\??:)/g, '')
     .replace(/([^\s{(<[,|&=:;])\s*\n\s*(?=\w+\??[:(])/g, '$1; ')

@@ -28,13 +28,11 @@ export interface ClusterServiceContext extends ServiceContext {
   /** Loads the checks for the files of other nodes: their mistakes, and the changes that need a restart. They read no disk. */
   loadFileCheck(): Promise<{
     mistakesOf(file: unknown): readonly string[]
+    /** Like `mistakesOf`, with the kind of each mistake. @internal */
+    findMistakes(file: unknown): readonly FileMistake[]
     restartKeysOf(before: unknown, after: unknown): readonly string[]
     restartedServicesOf?(before: unknown, after: unknown): readonly string[]
   }>
-  /** The same checks, and one that gives the kind of each mistake. @internal */
-  loadCentreChecks(): Promise<
-    Awaited<ReturnType<this['loadFileCheck']>> & { findMistakes(file: unknown): readonly FileMistake[] }
-  >
   forService(name: string): ClusterServiceContext
 }
 

@@ -10,9 +10,6 @@ import { centreSchema } from './options.ts'
 import { centre } from './service/declaration.ts'
 import { COMMANDS_RULE } from './service/protocol/settings.ts'
 
-const loadChecks = async ({ features }: ProductHost) =>
-  (await import('./file-mistakes.ts')).fileChecks(features)
-
 export const centreFeature: ProductFeature = {
   name: 'centre',
   ...centreInNode,
@@ -22,8 +19,7 @@ export const centreFeature: ProductFeature = {
     context: () => ({
       centres: node.config.centre?.address,
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
-      loadFileCheck: () => loadChecks(node),
-      loadCentreChecks: () => loadChecks(node),
+      loadFileCheck: async () => (await import('./file-mistakes.ts')).fileChecks(node.features),
     }),
   }),
   services: { centre },

@@ -89,7 +89,7 @@ export class Centre implements RunningService {
       }))
     const centre = new Centre(
       options,
-      { ...context, keys, runsPower, outside, ...(await context.loadCentreChecks()) },
+      { ...context, keys, runsPower, outside, ...(await context.loadFileCheck()) },
       store,
     )
     try {
