@@ -2,7 +2,6 @@
 
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
-import type { ProgramNode } from '../../node/processors/program-tasks.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -64,7 +63,7 @@ export const centreInNode: Partial<NodeFeature> = {
     return follower === null ? {} : { centre: follower.status() }
   },
   gauges,
-  joinProcessor({ config, runtime }: ProgramNode & { config: ProductConfig }) {
+  joinProcessor({ config, runtime }: Pick<ProductNode, 'config' | 'runtime'>) {
     if (config.centre !== undefined) callTallies.set(runtime, new CallTally())
   },
 }

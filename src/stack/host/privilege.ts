@@ -140,7 +140,7 @@ export function findProgram(names: readonly string[], searchPath = process.env['
   return paths.find(isExecutable) ?? null
 }
 
-function isExecutable(path: string): boolean {
+export function isExecutable(path: string): boolean {
   try {
     accessSync(path, constants.X_OK)
     return statSync(path).isFile()

@@ -5,9 +5,8 @@
 
 import type { Features } from '../../../node/features.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
-import type { OnProgress } from '../../../tools/bench/harness/progress.ts'
 import { type BenchRequirement, once } from '../../../tools/bench/harness/requirements.ts'
-import type { ScenarioReport } from '../../../tools/bench/harness/scenario-run.ts'
+import type { ScenarioOptions, ScenarioReport } from '../../../tools/bench/harness/scenario-run.ts'
 import { summarizeSamples } from '../../../tools/bench/harness/statistics.ts'
 import {
   type Capacity,
@@ -39,15 +38,13 @@ export interface Growth {
 /** One round is enough, because virtual time is deterministic. @throws the signal's abort reason */
 export async function measureGrowth(
   features: Features,
-  signal?: AbortSignal,
-  onProgress: OnProgress = () => {},
-  sizes: readonly number[] = SIZES,
+  { signal, onProgress }: ScenarioOptions,
 ): Promise<Growth> {
   const arms: ScenarioReport['arms'][number][] = []
   const requirements: BenchRequirement[] = []
   for (const mode of ['nat', 'direct'] as const) {
-    onProgress(`capacity: ${MODES[mode]}, up to ${sizes.at(-1)} servers`)
-    const found = await farmCapacity(features, mode, sizes, FARM_COSTS, signal)
+    onProgress?.(`capacity: ${MODES[mode]}, up to ${SIZES.at(-1)} servers`)
+    const found = await farmCapacity(features, mode, SIZES, FARM_COSTS, signal)
     arms.push(...found.map(one => armOf(mode, one)))
     const name = `capacity: ${mode}, of linear growth until something else is full`
     requirements.push(once(name, { atLeast: LINEAR }, '', minGrowth(found)))

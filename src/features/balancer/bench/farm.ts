@@ -217,7 +217,7 @@ export async function run(features: Features, options: ScenarioOptions = {}): Pr
   const location = 'in one process, without a device'
   const report = await reportScenarios('farm', scenarios, location, seconds + warmupSeconds, given)
   if (!only.includes('capacity')) return report
-  const growth = await measureGrowth(features, options.signal, options.onProgress)
+  const growth = await measureGrowth(features, options)
   return {
     ...report,
     scenarios: [...report.scenarios, growth.report],

@@ -8,7 +8,7 @@ import type {
   FarmRequest,
   FarmView,
 } from '../../../node/control/farm-messages.ts'
-import { addressesOfHost, splitHostPort } from '../../../stack/base/address/hosts.ts'
+import { addressesOfHost, joinHostPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
@@ -108,8 +108,7 @@ async function endpointOf(client: ControlClient, backend: string, only: FarmSele
   const isLike = (address: string): boolean =>
     farms.some(each => each.address.includes(':') === address.includes(':'))
   const address = known.find(each => serving.includes(each)) ?? known.find(isLike) ?? known[0]!
-  if (port === undefined) return address
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+  return port === undefined ? address : joinHostPort(address, port)
 }
 
 /** Formats the balancer's status for display. */
@@ -152,11 +151,10 @@ function farmText({ address, backends, mode, ports, protocol, service }: FarmVie
 
 function rowOf(backend: BackendView, max: number): string[] {
   const { address, connections, port, requests, share, state, weight } = backend
-  const host = address.includes(':') && port !== 0 ? `[${address}]` : address
   const bar = '█'.repeat(max === 0 ? 0 : Math.round((share / max) * BAR))
   const health = weight === 0 ? `${healthText(state)}, spare` : healthText(state)
   return [
-    port === 0 ? address : `${host}:${port}`,
+    port === 0 ? address : joinHostPort(address, port),
     health,
     `${(100 * share).toFixed(1)} %`,
     bar,

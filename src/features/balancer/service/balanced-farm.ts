@@ -10,6 +10,7 @@ import type {
   BalancedProtocol,
   FarmView,
 } from '../../../node/control/farm-messages.ts'
+import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -417,4 +418,4 @@ export class BalancedFarm {
 }
 
 const keyOf = ({ address, port }: Pick<BackendConfig, 'address' | 'port'>): string =>
-  port === 0 ? address : address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+  port === 0 ? address : joinHostPort(address, port)

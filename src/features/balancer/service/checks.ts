@@ -3,6 +3,7 @@
 import { nullProcedure } from '../../../distributed/rpc/client/call.ts'
 import { RpcClient } from '../../../distributed/rpc/client/client.ts'
 import type { RpcError } from '../../../distributed/rpc/outcome.ts'
+import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -116,11 +117,9 @@ function answers(
     }
     connection.onConnect = () => {
       if (path === null) return end('well')
-      const name = target.address.includes(':') ? `[${target.address}]` : target.address
+      const name = joinHostPort(target.address, target.port)
       connection.write(
-        new TextEncoder().encode(
-          `GET ${path} HTTP/1.1\r\nhost: ${name}:${target.port}\r\nconnection: close\r\n\r\n`,
-        ),
+        new TextEncoder().encode(`GET ${path} HTTP/1.1\r\nhost: ${name}\r\nconnection: close\r\n\r\n`),
       )
     }
     if (path === null) return

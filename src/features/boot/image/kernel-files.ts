@@ -3,10 +3,9 @@ import { spawnSync } from 'node:child_process'
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   symlinkSync,
 } from 'node:fs'
@@ -89,17 +88,13 @@ function indexOf({ modules, release }: LinuxKernel): ModuleIndex {
     throw new StackError('ERR_NOT_FOUND', 'an unpacked kernel needs depmod, which is not installed', {
       hint: 'apt-get install kmod',
     })
-  const base = mkdtempSync(join(tmpdir(), 'putnext-modules-'))
-  try {
-    const folder = join(base, 'lib/modules', release)
-    mkdirSync(folder, { recursive: true })
-    for (const name of readdirSync(modules)) symlinkSync(join(modules, name), join(folder, name))
-    const { status, stderr } = spawnSync(depmod, ['-b', base, release], { encoding: 'utf8' })
-    if (status !== 0) throw new StackError('ERR_BAD_ARGUMENT', `depmod refuses ${modules}: ${stderr.trim()}`)
-    return readIndex(folder)
-  } finally {
-    rmSync(base, { recursive: true, force: true })
-  }
+  using base = mkdtempDisposableSync(join(tmpdir(), 'putnext-modules-'))
+  const folder = join(base.path, 'lib/modules', release)
+  mkdirSync(folder, { recursive: true })
+  for (const name of readdirSync(modules)) symlinkSync(join(modules, name), join(folder, name))
+  const { status, stderr } = spawnSync(depmod, ['-b', base.path, release], { encoding: 'utf8' })
+  if (status !== 0) throw new StackError('ERR_BAD_ARGUMENT', `depmod refuses ${modules}: ${stderr.trim()}`)
+  return readIndex(folder)
 }
 
 /**

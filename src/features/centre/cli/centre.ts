@@ -1,6 +1,7 @@
 /** `putnext centre status`, `nodes` and `forget`. */
 
 import { setTimeout as delay } from 'node:timers/promises'
+import { counted } from '../../../stack/base/text/counted.ts'
 import { printable } from '../../../stack/base/text/printable.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
@@ -28,7 +29,6 @@ const TROUBLES: Readonly<Record<NodeTrouble, readonly [title: string, advice: st
 
 const short = (text: string): string =>
   printable(text.length > REASON_MAX ? `${text.slice(0, REASON_MAX)}...` : text)
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 function ageText(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000))

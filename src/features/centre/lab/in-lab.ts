@@ -9,6 +9,7 @@ import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { Complain } from '../../../lab/topology/complaints.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
+import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'
@@ -185,7 +186,7 @@ function addressOf(name: string, nodes: readonly ProductLabNode[], complain: Com
   if (!centre) complain(['centre'], `${name} has no centre: add centre: true to its services`)
   const address = cidrAddress(node.addresses[0] ?? name)
   const port = typeof centre === 'object' ? centre['port'] : undefined
-  return port === undefined ? address : `${address.includes(':') ? `[${address}]` : address}:${port}`
+  return port === undefined ? address : joinHostPort(address, `${port}`)
 }
 
 function keyOf(key: string, base: string, complain: Complain): string {

@@ -1,6 +1,6 @@
 /** The check of a package of Putnext itself, before it is signed. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -13,23 +13,20 @@ const TRY_MS = 120_000
 
 /** Starts the packed Putnext once, away from the dependencies that are installed here. */
 export async function tryPutnext({ files, entry }: PackageContents, signal: AbortSignal): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'putnext-pack-'))
-  try {
-    await writeTree(folder, files)
-    writeFileSync(join(folder, 'node.yaml'), 'version: 1\nname: packed\n')
-    const words = [entry, 'node', 'run', 'node.yaml', '--dry-run']
-    await promisify(execFile)(process.execPath, words, { cwd: folder, signal, timeout: TRY_MS }).catch(
-      error => {
-        signal.throwIfAborted()
-        const text = String(error.stderr || error.message)
-          .trim()
-          .slice(0, 1_000)
-        throw new StackError('ERR_BAD_CONFIG', `the packed Putnext does not start: ${text}`, {
-          hint: 'build it first, with scripts/setup',
-        })
-      },
-    )
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'putnext-pack-'))
+  const folder = temporary.path
+  await writeTree(folder, files)
+  writeFileSync(join(folder, 'node.yaml'), 'version: 1\nname: packed\n')
+  const words = [entry, 'node', 'run', 'node.yaml', '--dry-run']
+  await promisify(execFile)(process.execPath, words, { cwd: folder, signal, timeout: TRY_MS }).catch(
+    error => {
+      signal.throwIfAborted()
+      const text = String(error.stderr || error.message)
+        .trim()
+        .slice(0, 1_000)
+      throw new StackError('ERR_BAD_CONFIG', `the packed Putnext does not start: ${text}`, {
+        hint: 'build it first, with scripts/setup',
+      })
+    },
+  )
 }

@@ -2,19 +2,68 @@
 import { isIP } from 'node:net'
 import { Group } from '../../../distributed/store/client/group.ts'
 import { memberIdText } from '../../../distributed/store/protocol/member-names.ts'
+import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import {
   type MemberInfo,
   MemberStage,
   type MembersReply,
 } from '../../../distributed/store/protocol/store-types.ts'
+import { isReachable } from '../../../node/network/live-addresses.ts'
+import { joinHostPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
+import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { storeCallerOf } from '../../shared/cli/remote/node-store.ts'
 import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
+import type { ProductStatus } from '../../shared/product-types.ts'
 import { ETCD_CLUSTER } from '../../store/service/etcd-client/store-server.ts'
 import { type GroupInvocation, onGroup } from './chosen-group.ts'
 import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofTolerance } from './cluster-founders.ts'
-import { deviceEndpoint, refusedAt } from './quorum-device.ts'
+
+/** Matches `n3` or `LAB/n3`. Text with only digits and dots is a malformed address, not a name. */
+const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
+
+/**
+ * Resolves the location of a quorum device given on the command line.
+ * @param statusOf - gets the status of a local node
+ * @returns empty for no device
+ * @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_FOUND` if the node does not exist or has no witness
+ */
+export async function deviceEndpoint(
+  endpoint: string,
+  statusOf: (node: string) => Promise<Pick<ProductStatus, 'links' | 'services'>>,
+): Promise<string> {
+  if (endpoint === 'none') return ''
+  const [address = endpoint, port = '1'] = splitHostPort(endpoint)
+  if (endpoint.startsWith('/') || (isIP(address) !== 0 && isPort(Number(port)))) return endpoint
+  if (NODE_NAME.test(endpoint)) return witnessEndpoint(endpoint, await statusOf(endpoint))
+  throw new StackError('ERR_BAD_ARGUMENT', `"${endpoint}" is not a valid location for a quorum device`, {
+    hint: 'write a node, an address as 10.0.0.3 or 10.0.0.3:7382, the whole path of a folder, or none',
+  })
+}
+
+function witnessEndpoint(
+  node: string,
+  { links, services }: Pick<ProductStatus, 'links' | 'services'>,
+): string {
+  const [address] = links.flatMap(({ addresses }) => addresses).filter(isReachable)
+  if (services.witness == null || address === undefined)
+    throw new StackError('ERR_NOT_FOUND', `${node} is not a quorum device`, {
+      hint: 'write services: {witness: {directory: DIRECTORY}} in its configuration, and start it again',
+    })
+  return joinHostPort(address.replace(/\/.*$/, ''), services.witness.port)
+}
+
+/** Rethrows the members' refusal of a quorum device, adding the device's location, which their message omits. */
+export function refusedAt(endpoint: string, error: unknown): never {
+  if (!(error instanceof StoreRefusal) || !error.reason.startsWith('witness-')) throw error
+  const { code, message, hint } = error
+  throw new StackError(code, `${endpoint}: ${message}`, {
+    cause: error,
+    ...(hint === undefined ? {} : { hint }),
+  })
+}
 
 const STAGES: Readonly<Record<MemberStage, string>> = {
   [MemberStage.ALONE]: 'has a store that is not replicated',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
-import { deviceEndpoint, refusedAt } from './quorum-device.ts'
+import { deviceEndpoint, refusedAt } from './cluster-store.ts'
 
 const links = [{ name: 'eth0', driver: 'tun', addresses: ['10.77.3.2/24'], modules: [], state: 'up' }]
 const statusOf = async (node: string) =>

@@ -3,15 +3,15 @@
  * pair of Ethernet devices.
  */
 
-import type { ChildProcess } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
+import { counted } from '../../../stack/base/text/counted.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../../../tools/bench/harness/harness.ts'
-import { atEnd, type PeerSite, spawnIn } from '../../../tools/bench/harness/peers.ts'
-import { endChild, MeasuringProcess, NodeProcess } from '../../../tools/bench/harness/processes.ts'
+import { atEnd, type PeerSite } from '../../../tools/bench/harness/peers.ts'
+import { DaemonProcess, MeasuringProcess, NodeProcess } from '../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
 import { median } from '../../../tools/bench/harness/statistics.ts'
 import { runDnsperf } from './dnsperf.ts'
@@ -75,24 +75,11 @@ function nodeOf(site: BenchSite, { namespace }: PeerSite, label: string): NodePr
   })
 }
 
-class Dnsmasq implements ArmProcess {
-  private readonly site: PeerSite
-  private child: ChildProcess | null = null
-
-  constructor(site: PeerSite) {
-    this.site = site
-  }
-
-  async start(): Promise<void> {
-    const alone = ['--keep-in-foreground', '--conf-file=/dev/null', '--pid-file=', '--user=root']
-    const records = services.map(name => `--host-record=${name}.${DOMAIN},${SERVER}`)
-    const words = [...alone, '--no-resolv', '--no-hosts', `--local=/${DOMAIN}/`, '--log-facility=/dev/null']
-    this.child = spawnIn(this.site, 'dnsmasq', [...words, ...records], { stdio: 'ignore' })
-  }
-
-  async stop(): Promise<void> {
-    if (this.child !== null) await endChild(this.child, 'SIGKILL')
-  }
+function dnsmasq(site: PeerSite): ArmProcess {
+  const alone = ['--keep-in-foreground', '--conf-file=/dev/null', '--pid-file=', '--user=root']
+  const records = services.map(name => `--host-record=${name}.${DOMAIN},${SERVER}`)
+  const words = [...alone, '--no-resolv', '--no-hosts', `--local=/${DOMAIN}/`, '--log-facility=/dev/null']
+  return new DaemonProcess(site, 'dnsmasq', [...words, ...records])
 }
 
 export const hasDnsmasq = (): boolean => findProgram(['dnsmasq']) !== null
@@ -134,7 +121,7 @@ export function dnsmasqArm(site: BenchSite): Arm {
   const ends = endsOf(site, 'dnsmasq')
   addressAt(site, ends.client, CLIENT)
   addressAt(site, ends.server, SERVER)
-  return queriesArm(site, 'dnsmasq', 'dnsmasq', ends, new Dnsmasq(ends.server))
+  return queriesArm(site, 'dnsmasq', 'dnsmasq', ends, dnsmasq(ends.server))
 }
 
 export function watchersArm(site: BenchSite, name: string, watchers: number): Arm {
@@ -147,7 +134,7 @@ export function watchersArm(site: BenchSite, name: string, watchers: number): Ar
     watching.ask({ seconds, changes }, seconds * 1_000 + WARM_MS)
   return {
     name,
-    title: `${watchers} client${watchers > 1 ? 's' : ''} of a Putnext node`,
+    title: `${counted(watchers, 'client')} of a Putnext node`,
     parts: [nodeOf(site, server, `watched-${name}`), watching],
     run: async ({ seconds, warmupSeconds }, round) => {
       if (warmupSeconds > 0) await changesFor(warmupSeconds, round === 0 ? WARM_CHANGES : 1)

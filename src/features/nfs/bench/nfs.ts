@@ -19,7 +19,6 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 import { type Arm, type ArmProcess, asRival, type LoadTimes } from '../../../tools/bench/harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from '../../../tools/bench/harness/network.ts'
 import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from '../../../tools/bench/harness/peers.ts'
-import type { End } from '../../../tools/bench/harness/placement.ts'
 import { LoggingProcess, MeasuringProcess, NodeProcess } from '../../../tools/bench/harness/processes.ts'
 import {
   type BenchScenario,
@@ -107,10 +106,10 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
     from: string,
     to: string,
     memory: Reserve,
-    user: End,
+    user: PeerSite,
     { signal }: LoadTimes,
   ): Promise<Readonly<Record<string, number>>> => {
-    await memory.release(atEnd(client, user))
+    await memory.release(user)
     const before = [processorMs('self').children, processorMs(server.pid).own] as const
     const startedAt = performance.now()
     await copy(from, to, signal)
@@ -139,9 +138,9 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
     },
     run: async times => {
       try {
-        const written = await timed('written', source, url('copy'), forCopy, 'far', times)
+        const written = await timed('written', source, url('copy'), forCopy, atEnd(client, 'far'), times)
         const before = await copied?.()
-        const read = await timed('read', url('copy'), back, forBack, 'near', times)
+        const read = await timed('read', url('copy'), back, forBack, atEnd(client, 'near'), times)
         const after = await copied?.()
         await outputIn(client, 'cmp', [source, back], TIMEOUT_MS, times.signal)
         // Round to a thousandth, so that the few bytes of file handle that the server copies per call do not show.

@@ -81,12 +81,7 @@ export const fsCat: CommandRun = invocation =>
       out.report({ url, bytes: bytes.length, base64: Buffer.from(bytes).toString('base64') })
       return
     }
-    for await (const view of files.chunks(path))
-      try {
-        for (const bytes of view.chunks()) await out.bytes(bytes)
-      } finally {
-        view.free()
-      }
+    for await (using view of files.chunks(path)) for (const bytes of view.chunks()) await out.bytes(bytes)
   })
 
 export const fsPut: CommandRun = invocation =>

@@ -115,15 +115,11 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   async *bytes({ location, name, path }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
-    const file = await explained(location, open(raw(location), 'r'))
+    await using file = await explained(location, open(raw(location), 'r'))
     const stat = async (): Promise<Item<string>> =>
       itemOf(location, name, await explained(location, file.stat(BIG)))
-    try {
-      const opened = await stat()
-      yield* consistentBytes(path, opened, () => chunksOf(file, opened, keeps), stat)
-    } finally {
-      await file.close()
-    }
+    const opened = await stat()
+    yield* consistentBytes(path, opened, () => chunksOf(file, opened, keeps), stat)
   }
 
   async directory(parent: Item<string>, name: string, mode: number): Promise<Item<string>> {

@@ -90,13 +90,9 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
     { location, path, size }: Item<RemoteLocation>,
     keeps: boolean,
   ): AsyncGenerator<Uint8Array> {
-    for await (const view of readViews(location.volume, location.handle, path, size))
-      try {
-        if (keeps) yield view.toBytes()
-        else yield* view.chunks()
-      } finally {
-        view.free()
-      }
+    for await (using view of readViews(location.volume, location.handle, path, size))
+      if (keeps) yield view.toBytes()
+      else yield* view.chunks()
   }
 
   async directory(

@@ -41,13 +41,9 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
     })
   }
   return helpful('--kernel', async (request, report) => {
-    const kernel = kernelHost({})
-    try {
-      await useTicket(kernel.runtime, host.env)
-      await rpcCalls(kernel, request, signal, report)
-    } finally {
-      await kernel.close()
-    }
+    await using kernel = kernelHost({})
+    await useTicket(kernel.runtime, host.env)
+    await rpcCalls(kernel, request, signal, report)
   })
 }
 

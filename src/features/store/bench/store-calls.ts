@@ -1,9 +1,8 @@
 /** The calls that `bench store` makes to another node's store, and the unavoidable waits of a two-store transaction. */
 
 import { randomUUID } from 'node:crypto'
+import { nullProcedure } from '../../../distributed/rpc/client/call.ts'
 import type { RpcClient } from '../../../distributed/rpc/client/client.ts'
-import type { RpcProcedure } from '../../../distributed/rpc/stub-types.ts'
-import { xdrVoid } from '../../../distributed/rpc/xdr/index.ts'
 import { StoreClient } from '../../../distributed/store/client/client.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import {
@@ -23,15 +22,7 @@ const WRITTEN_BYTES = 400
 const FILE_BYTES = 1024 * 1024
 
 const { program, version } = storeV1Procedures.txn
-const NULL_CALL: RpcProcedure<void, void> = {
-  name: 'STORE_NULL',
-  program,
-  version,
-  procedure: 0,
-  isIdempotent: true,
-  argument: xdrVoid,
-  result: xdrVoid,
-}
+const NULL_CALL = nullProcedure(program, version)
 
 /** Renews one lease. */
 export async function renewal(rpc: RpcClient): Promise<OneCall> {

@@ -23,7 +23,6 @@ import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
 import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
 import { ETCD_PORT } from '../service/etcd/settings.ts'
 import { startEtcd } from '../service/etcd/start.ts'
-import { keyValues, machinePuts } from './members/machine-load.ts'
 import {
   etcdPutsAnywhere,
   fillMembers,
@@ -34,9 +33,11 @@ import {
   grpcPuts,
   grpcSettled,
   hasAll,
+  keyValues,
   leadByFirst,
   localEndpoints,
   longestPause,
+  machinePuts,
   memberLeader,
   memberPuts,
 } from './members/members-load.ts'
@@ -72,9 +73,9 @@ export type StoreQuestion =
   | { readonly ask: 'hold'; readonly leases: number }
   | { readonly ask: 'fill'; readonly keys: number; readonly later: number }
   | { readonly ask: 'open' }
-  /** Runs client commits on the three members of a store or a state machine. */
+  /** Runs client commits on the three members of a store or a state machine. `grpc` uses the store's etcd API. */
   | ({
-      readonly ask: 'members' | 'machine'
+      readonly ask: 'members' | 'machine' | 'grpc'
       readonly addresses: readonly string[]
       readonly clients: number
     } & LoadSeconds)
@@ -86,12 +87,6 @@ export type StoreQuestion =
    */
   | ({ readonly ask: 'settled' | 'leader' } & MemberEndpoints)
   | ({ readonly ask: 'pause'; readonly pid: number } & MemberEndpoints)
-  /** Runs client commits through our members' etcd API. */
-  | ({
-      readonly ask: 'grpc'
-      readonly addresses: readonly string[]
-      readonly clients: number
-    } & LoadSeconds)
   | ({ readonly ask: 'fill-members'; readonly keys: number; readonly valueBytes: number } & MemberEndpoints)
   | ({ readonly ask: 'has-all'; readonly member: number } & MemberEndpoints)
   /** These requests fill and read a store through the etcd API. */
@@ -245,11 +240,6 @@ async function answer(question: StoreQuestion): Promise<unknown> {
       else puts ??= etcdPutsAnywhere(question.ports)
       return longestPause(puts, question.pid)
     case 'etcd':
-      return flight(
-        await grpcPuts(kernelHost(), localEndpoints(question.ports), question.clients),
-        question.clients,
-        question,
-      )
     case 'grpc': {
       const { clients } = question
       return flight(await grpcPuts(...(await grpcEndpoints(question)), clients), clients, question)

@@ -41,7 +41,7 @@ export function putUnder(keys: readonly { readonly key: string; readonly lease: 
 }
 
 /** The key with this number in a filled store. */
-const keyOf = (number: number): string => `key/${String(number).padStart(9, '0')}`
+export const keyOf = (number: number): string => `key/${String(number).padStart(9, '0')}`
 
 const commonDivisor = (a: number, b: number): number => (b === 0 ? a : commonDivisor(b, a % b))
 

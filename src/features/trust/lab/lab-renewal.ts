@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { NodeKeys } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { Complain } from '../../../lab/topology/complaints.ts'
+import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'
 
 /** Stands for the directory of the lab's own authority, which is known only when the lab starts. */
@@ -31,8 +32,7 @@ export function installAuthority(
   for (const other of more) complain(path(other), `${server.name} serves the lab's CA already`)
   const address = cidrAddress(server.addresses[0] ?? server.name)
   const { port } = optionsOf(server.services)
-  const authority =
-    port === undefined ? address : `${address.includes(':') ? `[${address}]` : address}:${port}`
+  const authority = port === undefined ? address : joinHostPort(address, `${port}`)
   return nodes.map(node => {
     const { services, trust } = node
     if (node === server || more.includes(node))

@@ -22,12 +22,8 @@ export function lastLogin(paths: TicketPaths): v.InferOutput<typeof LAST_LOGIN> 
 }
 
 export async function onSockets<T>(action: (sockets: SocketHost) => Promise<T>): Promise<T> {
-  const sockets = machineSockets()
-  try {
-    return await action(sockets)
-  } finally {
-    await sockets[Symbol.asyncDispose]()
-  }
+  await using sockets = machineSockets()
+  return await action(sockets)
 }
 
 /** @returns the reason if that fails */

@@ -28,6 +28,10 @@ export function splitHostPort(text: string, form?: 'needsPort' | 'anyPort'): [ho
   return host === undefined ? [] : port === undefined ? [host] : [host, port]
 }
 
+/** Writes `HOST:PORT`, or `[ADDRESS]:PORT` for IPv6. */
+export const joinHostPort = (host: string, port: number | string): string =>
+  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+
 const V6_WORDS = 8
 
 /** The name for a PTR query of an address. */

@@ -314,3 +314,25 @@ export class PeerProcess extends BenchProcess {
       : null
   }
 }
+
+/** Another project's server that does not report when it is ready. `stop` kills it. */
+export class DaemonProcess implements ArmProcess {
+  private readonly spawn: () => ChildProcess
+  private child: ChildProcess | null = null
+
+  constructor(site: PeerSite, program: string, args: readonly string[]) {
+    this.spawn = () => spawnIn(site, program, args, { stdio: 'ignore' })
+  }
+
+  get pid(): number {
+    return this.child!.pid!
+  }
+
+  async start(): Promise<void> {
+    this.child = this.spawn()
+  }
+
+  async stop(): Promise<void> {
+    if (this.child !== null) await endChild(this.child, 'SIGKILL')
+  }
+}

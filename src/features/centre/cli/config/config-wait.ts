@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../../stack/base/errors.ts'
+import { counted } from '../../../../stack/base/text/counted.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import type { ChangeAnswer, NodeProgress } from '../../service/config/part.ts'
@@ -12,7 +13,7 @@ import { retryingCall } from '../retrying-call.ts'
 const POLL_MS = 100
 const TIMEOUT_MS = 120_000
 
-export const nodesText = (count: number): string => `${count} node${count === 1 ? '' : 's'}`
+export const nodesText = (count: number): string => counted(count, 'node')
 
 const STATE_TEXTS: Readonly<Record<NodeProgress['state'], string>> = {
   applied: 'applied by',

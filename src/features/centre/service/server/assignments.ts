@@ -1,5 +1,7 @@
 /** Puts the decisions of the parts together. Nodes with the same decisions share one encoded assignment. */
+
 import { createHash } from 'node:crypto'
+import { canonicalText } from '../config/tree.ts'
 import type { CentreReply } from '../protocol/centre-types.ts'
 import type { Assignment } from '../protocol/messages.ts'
 import { jsonReply } from '../protocol/replies.ts'
@@ -12,12 +14,6 @@ export interface EncodedAssignment {
   readonly assignment: Assignment
   readonly reply: CentreReply
 }
-
-/** Sorts keys, because a centre that has read its values from the store may have them in another order. */
-const sorted = (_key: string, value: unknown): unknown =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-    : value
 
 export class Assignments {
   private readonly parts: CentreParts
@@ -36,7 +32,8 @@ export class Assignments {
     if (found === undefined) {
       const { values, local, restart, isBlank } = config
       const fields = { values, local, restart, packages: upgrade.packages, onTrial: upgrade.onTrial }
-      const id = createHash('sha256').update(JSON.stringify(fields, sorted)).digest('hex').slice(0, ID_DIGITS)
+      // A centre that has read its values from the store may have their keys in another order.
+      const id = createHash('sha256').update(canonicalText(fields)).digest('hex').slice(0, ID_DIGITS)
       const assignment = { id, ...fields, ...(isBlank && { isBlank }) }
       withConfig.set(upgrade, (found = { assignment, reply: jsonReply(assignment) }))
     }

@@ -1,13 +1,14 @@
 /** Checks the user's map and reduce steps before a job begins. */
+
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { importFile } from '../../../../node/modules/module-loader.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
+import { isExecutable } from '../../../../stack/host/privilege.ts'
 import { type JobSpec, type Step, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
 import { argumentsOf, type Functions, shellWordIn } from '../../service/mapreduce/steps/functions.ts'
 import { loadSteps } from '../../service/mapreduce/steps/load-steps.ts'
-import { isProgram } from '../../service/mapreduce/steps/program.ts'
 
 /**
  * Checks the steps on this machine, since workers see the same files and programs.
@@ -42,7 +43,8 @@ function checkProgram(command: string, folder: string): void {
   const name = argumentsOf(command)[0] ?? ''
   const folders = (process.env['PATH'] ?? '').split(':')
   const here = resolve(folder, name)
-  if (isProgram(here) || (!name.includes('/') && folders.some(each => isProgram(join(each, name))))) return
+  if (isExecutable(here) || (!name.includes('/') && folders.some(each => isExecutable(join(each, name)))))
+    return
   if (statSync(here, { throwIfNoEntry: false })?.isFile() === true)
     throw new StackError('ERR_ACCESS', `${name} cannot be run`, { hint: `chmod +x ${name}` })
   throw new StackError('ERR_NOT_FOUND', `there is no program ${name}`, {

@@ -9,7 +9,6 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { CHUNK_BYTES, type FileChunk, type Hash, type LocalFile } from './jobs-types.ts'
 import { FILE_BYTES_MAX, FILE_IDLE_MS } from './limits.ts'
 
-const hex = (hash: Hash): string => Buffer.from(hash).toString('hex')
 const PART = '.part'
 /** Maximum bytes copied from a local file in one call, and in one read. */
 const FOUND_BYTES = 64 * 1024 * 1024
@@ -49,7 +48,7 @@ export class JobFiles {
 
   /** @returns the file's path; null if this node does not have it */
   async find(hash: Hash): Promise<string | null> {
-    const path = join(this.directory, hex(hash))
+    const path = join(this.directory, hash.toHex())
     return (await sizeOf(path)) === null ? null : path
   }
 
@@ -60,7 +59,7 @@ export class JobFiles {
    * must be resent
    */
   put(chunk: FileChunk): Promise<number> {
-    const name = hex(chunk.hash)
+    const name = chunk.hash.toHex()
     const done = (this.turns.get(name) ?? Promise.resolve()).then(() => this.take(name, chunk))
     const turn = done.catch(() => {})
     this.turns.set(name, turn)
@@ -174,12 +173,8 @@ async function withFile<T>(
   flags: string,
   action: (file: FileHandle) => Promise<T>,
 ): Promise<T> {
-  const file = await open(path, flags, 0o600).catch(refused)
-  try {
-    return await action(file).catch(refused)
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path, flags, 0o600).catch(refused)
+  return await action(file).catch(refused)
 }
 
 function refused(error: NodeJS.ErrnoException): never {

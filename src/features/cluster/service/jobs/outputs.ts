@@ -181,16 +181,12 @@ async function makeWritable(path: Buffer): Promise<void> {
 
 /** @returns null if the file does not exist */
 async function readAt(path: string, offset: number): Promise<Uint8Array | null> {
-  const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
+  await using file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error
     return null
   })
   if (file === null) return null
-  try {
-    const bytes = Buffer.allocUnsafe(CHUNK_BYTES)
-    const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)
-    return bytes.subarray(0, bytesRead)
-  } finally {
-    await file.close()
-  }
+  const bytes = Buffer.allocUnsafe(CHUNK_BYTES)
+  const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)
+  return bytes.subarray(0, bytesRead)
 }

@@ -13,7 +13,6 @@ import { ALL_HOSTS, CallerGate } from '../../../../stack/socket/caller-gate.ts'
 import { forwardedClients, NO_CLIENTS } from '../../../../stack/socket/forwarded.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import { isOwnHost, mayRun } from './access.ts'
-import { checkOrder } from './check-order.ts'
 import { JobFiles } from './files.ts'
 import { hasJobEnded } from './job.ts'
 import { JobNode } from './job-node.ts'
@@ -24,14 +23,39 @@ import {
   type Order,
   type Request,
   type ResourceOffer,
+  TASKS,
 } from './jobs-types.ts'
-import { WAIT_MS_MAX } from './limits.ts'
+import { RETRIES_MAX, TIMEOUT_MS_MAX, WAIT_MS_MAX } from './limits.ts'
 import { JobLogs } from './logs.ts'
 import type { TaskRunner } from './node-context.ts'
 import { Outputs } from './outputs.ts'
 import { JobPeers } from './peers.ts'
 import { accepted, refusalFor } from './refusals.ts'
 import { JobView } from './view.ts'
+
+/** Validates a job's command, files and resource requests. @throws StackError `ERR_BAD_ARGUMENT` */
+function checkOrder({ command, files, environment, nodes, cpus, retries, timeoutMs }: Order): void {
+  const need = (isGood: boolean, label: string): void => {
+    if (!isGood) throw new StackError('ERR_BAD_ARGUMENT', label)
+  }
+  need((command[0] ?? '') !== '', 'a job needs a command')
+  need(!command.some(word => word.includes('\0')), 'a command and its arguments must not contain a NUL byte')
+  need(nodes >= 1 && nodes <= TASKS, `a job runs on 1 to ${TASKS} nodes`)
+  need(cpus >= 1, 'a job needs at least one CPU')
+  need(retries <= RETRIES_MAX, `a job can be retried at most ${RETRIES_MAX} times`)
+  need(timeoutMs <= TIMEOUT_MS_MAX, 'a job may run for at most 30 days')
+  const names = new Set<string>()
+  for (const { name } of files) {
+    need(
+      name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name),
+      `"${name}" is not a name of a file`,
+    )
+    need(!names.has(name), `two files are named ${name}`)
+    names.add(name)
+  }
+  for (const { name, value } of environment)
+    need(/^[^=\0]+$/.test(name) && !value.includes('\0'), `"${name}" is not a name of a variable`)
+}
 
 export interface JobServerOptions {
   readonly cluster: string

@@ -1,14 +1,26 @@
 /** The process in which a student's code runs. Arguments: the part, and the path of the student's file. */
 import { spawnSync } from 'node:child_process'
 import { realpathSync } from 'node:fs'
-import { registerHooks } from 'node:module'
-import { pathToFileURL } from 'node:url'
+import { type RegisterHooksOptions, registerHooks } from 'node:module'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
-import { exerciseHooks } from './exercise-hooks.ts'
 import { loadMaterial } from './material.ts'
 import { findPart, partFile } from './parts.ts'
 import { type CheckFailure, type CheckReport, EXERCISE_QUERY, failureOf, LOADS } from './verdict.ts'
+
+/** Node's module hooks for a student's file. */
+const exerciseHooks: RegisterHooksOptions = {
+  /** `putnext/…` is always this package, also if the student's folder has another: the checks use this one's classes. */
+  resolve: (name, context, next) =>
+    next(name, /^putnext(\/|$)/.test(name) ? { ...context, parentURL: import.meta.url } : context),
+
+  /** Reads the exercise in any encoding that an editor saves. */
+  load(url, context, next) {
+    if (!url.endsWith(EXERCISE_QUERY)) return next(url, context)
+    return { format: 'module', source: readTextFile(fileURLToPath(url)), shortCircuit: true }
+  },
+}
 
 const [partName = '', file = ''] = process.argv.slice(2)
 const part = findPart(partName)

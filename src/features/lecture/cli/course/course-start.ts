@@ -6,7 +6,6 @@ import type { Features } from '../../../../node/features.ts'
 import { packagePath } from '../../../../stack/host/package-path.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
-import type { Feed } from '../../../../tools/view/feed.ts'
 import { courseLine, folderOf } from './course-folder.ts'
 import { chooseLab, labsOf, loadMaterial, readLesson } from './material.ts'
 import { findPart, type PartName, partFile } from './parts.ts'
@@ -35,13 +34,13 @@ export const courseStart: CommandRun = async invocation => {
 }
 
 /** No lab has a folder or a control port, so a class can run the same one on one machine. */
-async function feedOf(features: Features, path: string): Promise<Feed> {
+async function feedOf(features: Features, path: string) {
   const topology = (await import('../../../../lab/file/lab-file.ts')).readLab(features, path)
   return (await import('../../../../tools/view/open-feed.ts')).startFeed(features, topology)
 }
 
 /** The lab with the student's file in place of the solution. */
-async function ownFeedOf({ host, args, out }: Invocation, part: PartName, file: string): Promise<Feed> {
+async function ownFeedOf({ host, args, out }: Invocation, part: PartName, file: string) {
   const { readLab } = await import('../../../../lab/file/lab-file.ts')
   const { LiveFeed } = await import('../../../../tools/view/live/live-feed.ts')
   const [solution, exercise] = [partFile(part, 'solution.mjs'), folderOf(args).exercisePath(part)]

@@ -53,25 +53,21 @@ export class FileLocks implements Mirrored {
   private readonly locks = new Map<string, Known>()
   /** Export names in wire form, as clients mount them. */
   private readonly exports: readonly string[]
-  private readonly loaded: Promise<void>
+  private readonly loaded = Promise.withResolvers<void>()
   private isClosed = false
-  private isLoaded: () => void = () => {}
 
   /** @param exports - this server's exports; it handles locks only for these */
   constructor(store: StoreClient, time: LeaseTime, exports: readonly string[]) {
     this.exports = exports.map(toWireName)
     this.store = store
     this.time = time
-    this.loaded = new Promise(resolve => {
-      this.isLoaded = resolve
-    })
     this.mirror = new Mirror(store, time, this)
     void this.mirror.run()
   }
 
   /** Resolves once the locks are loaded from the store. No lock is known before that. */
   ready(): Promise<void> {
-    return this.loaded
+    return this.loaded.promise
   }
 
   close(): void {
@@ -114,7 +110,7 @@ export class FileLocks implements Mirrored {
     }
     for (const value of values) this.take(value)
     this.revision = revision
-    this.isLoaded()
+    this.loaded.resolve()
   }
 
   apply({ revision, changes }: ChangesOfRevision): void {

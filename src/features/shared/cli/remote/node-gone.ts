@@ -12,13 +12,13 @@ const GONE_MS = 10_000
  * Returns a signal that is aborted when the node is gone for good: its lab went down, or it was not restarted.
  * @param enough - stops watching the node
  */
-export function whenGone(client: ControlClient, enough: AbortSignal, goneMs = GONE_MS): AbortSignal {
+export function whenGone(client: ControlClient, enough: AbortSignal): AbortSignal {
   const { path } = client
   const gone = new AbortController()
   let seenAt = performance.now()
   const poll = async (): Promise<void> => {
     if (await client.isRunning()) seenAt = performance.now()
-    else if (!existsSync(dirname(path)) || performance.now() - seenAt >= goneMs)
+    else if (!existsSync(dirname(path)) || performance.now() - seenAt >= GONE_MS)
       gone.abort(new StackError('ERR_NOT_FOUND', `the node at ${path} has ended`))
   }
   const looking = setInterval(() => void poll(), POLL_MS)

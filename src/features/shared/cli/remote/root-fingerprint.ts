@@ -1,9 +1,11 @@
-/** The value of the option `--root` as a fingerprint. */
+/** The option `--root` of the commands that call an authority: a fingerprint, or a file. */
 
+import { existsSync } from 'node:fs'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { fingerprintDigits } from '../../../trust/service/authority/client/join.ts'
-import { isRootFile } from './root-option.ts'
+
+export const isRootFile = (root: string): boolean => existsSync(root) || /[./\\]/.test(root)
 
 export function rootFingerprint(root: string): string {
   if (!isRootFile(root)) return fingerprintDigits(root)

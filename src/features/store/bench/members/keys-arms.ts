@@ -1,21 +1,17 @@
 /** Measures memory use and restart time of a single-node store and a single-node etcd with many keys. */
 
 import { join } from 'node:path'
-import type { Arm, ArmProcess } from '../../../../tools/bench/harness/harness.ts'
+import type { Arm } from '../../../../tools/bench/harness/harness.ts'
 import { residentBytes } from '../../../../tools/bench/harness/heap.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
 import type { MemberEndpoints, StoreQuestion } from '../store-end.ts'
 import { StoreProcess } from '../store-process.ts'
-import { ETCD_PORT, EtcdProcess, memberSite, stackOf } from './members-arms.ts'
+import { ETCD_PORT, etcdProcess, memberSite, type SuspendedProcess, stackOf } from './members-arms.ts'
 
 export const AGAIN = 'ms until it answers again'
 export const RESIDENT = 'MB resident'
 /** Timeout in ms for writing all keys, or for reloading them. */
 const LONG_MS = 600_000
-
-interface Kept extends ArmProcess {
-  readonly pid: number
-}
 
 export function storeKeysArm(site: BenchSite, keys: number): Arm {
   const peerSite = memberSite(site, 'keys')
@@ -35,13 +31,13 @@ export function storeKeysArm(site: BenchSite, keys: number): Arm {
 
 export function etcdKeysArm(site: BenchSite, keys: number): Arm {
   const peerSite = memberSite(site, 'etcdkeys')
-  const store = new EtcdProcess(peerSite, 0, join(site.directory, 'keys-etcd'), 1)
+  const store = etcdProcess(peerSite, 0, join(site.directory, 'keys-etcd'), 1)
   const caller = new StoreProcess(peerSite, { folder: join(site.directory, 'keys-e'), hasNoStore: true })
   return keysArm('etcd', 'etcd', { store, caller, endpoints: { ports: [ETCD_PORT] }, keys })
 }
 
 interface Candidate {
-  readonly store: Kept
+  readonly store: SuspendedProcess
   readonly caller: StoreProcess
   readonly endpoints: MemberEndpoints
   readonly keys: number

@@ -1,6 +1,5 @@
 /** Arms with a three-member store or etcd cluster and its clients, in one namespace. */
 
-import type { ChildProcess } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -15,12 +14,52 @@ import {
   limitMsOf,
 } from '../../../../tools/bench/harness/harness.ts'
 import type { FlightResult } from '../../../../tools/bench/harness/loads.ts'
-import { type PeerSite, spawnIn } from '../../../../tools/bench/harness/peers.ts'
-import { endChild } from '../../../../tools/bench/harness/processes.ts'
+import type { PeerSite } from '../../../../tools/bench/harness/peers.ts'
+import { DaemonProcess } from '../../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
 import type { MemberEndpoints, StoreEndOptions, StoreQuestion } from '../store-end.ts'
 import { StoreProcess } from '../store-process.ts'
-import { type SuspendedProcess, suspendedBetweenRounds } from './taking-turns.ts'
+
+/** Time in which resumed processes handle their overdue timers, in ms. */
+const WAKE_MS = 300
+
+export interface SuspendedProcess extends ArmProcess {
+  readonly pid: number
+}
+
+/**
+ * Lets the processes of an arm live through all rounds, so that they warm up once. While other arms are measured they
+ * are suspended: even idle members exchange heartbeats.
+ * For a scenario with `keep`.
+ */
+function suspendedBetweenRounds(parts: readonly SuspendedProcess[], arm: Omit<Arm, 'parts'>): Arm {
+  let suspended: readonly number[] = []
+  let isEnding = false
+  const resume = (): void => {
+    for (const pid of suspended) process.kill(pid, 'SIGCONT')
+    suspended = []
+  }
+  // The last part is stopped first. A suspended process would not see the signal that ends it.
+  const last: ArmProcess = {
+    start: async () => {},
+    stop: async () => {
+      isEnding = true
+      resume()
+    },
+  }
+  return {
+    ...arm,
+    parts: [...parts, last],
+    run: async (times, round) => {
+      resume()
+      await delay(WAKE_MS)
+      const figures = await arm.run(times, round)
+      if (!isEnding) suspended = parts.map(({ pid }) => pid)
+      for (const pid of suspended) process.kill(pid, 'SIGSTOP')
+      return figures
+    },
+  }
+}
 
 const MEMBERS = 3
 const NUMBERS = Array.from({ length: MEMBERS }, (_, i) => i + 1)
@@ -183,48 +222,24 @@ function endingLeaders(
   return { name, title, parts: [...members, caller], run }
 }
 
-export class EtcdProcess implements ArmProcess {
-  private readonly site: PeerSite
-  private readonly number: number
-  private readonly folder: string
-  private readonly count: number
-  private child: ChildProcess | null = null
-
-  /** @param count - number of members in the cluster */
-  constructor(site: PeerSite, number: number, folder: string, count = MEMBERS) {
-    this.count = count
-    this.site = site
-    this.number = number
-    this.folder = folder
+/** @param count - number of members in the cluster */
+export function etcdProcess(site: PeerSite, number: number, folder: string, count = MEMBERS): DaemonProcess {
+  mkdirSync(folder, { recursive: true })
+  const peer = (one: number): string => `http://127.0.0.1:${ETCD_PEER_PORT + one}`
+  const client = `http://127.0.0.1:${ETCD_PORT + number}`
+  const all = Array.from({ length: count }, (_, i) => `m${i}=${peer(i)}`).join()
+  const options = {
+    name: `m${number}`,
+    'data-dir': folder,
+    'listen-peer-urls': peer(number),
+    'initial-advertise-peer-urls': peer(number),
+    'listen-client-urls': client,
+    'advertise-client-urls': client,
+    'initial-cluster': all,
+    'log-level': 'error',
   }
-
-  get pid(): number {
-    return this.child!.pid!
-  }
-
-  async start(): Promise<void> {
-    const { number, folder } = this
-    mkdirSync(folder, { recursive: true })
-    const peer = (one: number): string => `http://127.0.0.1:${ETCD_PEER_PORT + one}`
-    const client = `http://127.0.0.1:${ETCD_PORT + number}`
-    const all = Array.from({ length: this.count }, (_, i) => `m${i}=${peer(i)}`).join()
-    const options = {
-      name: `m${number}`,
-      'data-dir': folder,
-      'listen-peer-urls': peer(number),
-      'initial-advertise-peer-urls': peer(number),
-      'listen-client-urls': client,
-      'advertise-client-urls': client,
-      'initial-cluster': all,
-      'log-level': 'error',
-    }
-    const words = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
-    this.child = spawnIn(this.site, 'etcd', words, { stdio: 'ignore' })
-  }
-
-  async stop(): Promise<void> {
-    if (this.child !== null) await endChild(this.child, 'SIGKILL')
-  }
+  const words = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
+  return new DaemonProcess(site, 'etcd', words)
 }
 
 /** Debian's etcd on the kernel's loopback, driven by a gRPC client fast enough to saturate it. */
@@ -232,8 +247,8 @@ function etcdsOf(site: BenchSite, label: string): Members {
   const peerSite = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i)
   // Keep etcd's files between rounds, as for our stores.
-  const members = numbers.map(
-    number => new EtcdProcess(peerSite, number, join(site.directory, `${label}${number}`)),
+  const members = numbers.map(number =>
+    etcdProcess(peerSite, number, join(site.directory, `${label}${number}`)),
   )
   const caller = new StoreProcess(peerSite, { folder: join(site.directory, label), hasNoStore: true })
   return { members, caller, endpoints: { ports: numbers.map(number => ETCD_PORT + number) } }

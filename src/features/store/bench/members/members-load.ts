@@ -3,17 +3,20 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { GrpcClient } from '../../../../distributed/grpc/client.ts'
+import { connectStateMachine } from '../../../../distributed/state-machine/client/connect.ts'
+import { defineStateMachine } from '../../../../distributed/state-machine/definition.ts'
 import { foundGroup, Group } from '../../../../distributed/store/client/group.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/leader-link.ts'
 import { connectStore } from '../../../../distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
+import { unlessAborted } from '../../../../stack/base/abort.ts'
 import { kernelHost } from '../../../../stack/kernel/host.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { OneCall } from '../../../../tools/bench/harness/loads.ts'
 import { maintenanceMethods } from '../../service/etcd/messages/cluster.ts'
 import { kvMethods, type RequestOp } from '../../service/etcd/messages/kv.ts'
-import { putter } from '../store-local.ts'
+import { keyOf, putter, spread } from '../store-local.ts'
 
 const VALUE_BYTES = 256
 export const VALUE = new Uint8Array(VALUE_BYTES).fill(0x78)
@@ -115,6 +118,9 @@ export async function longestPause(call: OneCall, pid: number): Promise<number> 
   return longest
 }
 
+/** Timeout per request in ms, because a member without a leader leaves requests pending. */
+const TIMEOUT_MS = 50
+
 /** Puts keys through whichever member answers, as etcd's clients do. */
 export function etcdPutsAnywhere(ports: readonly number[]): OneCall {
   const host = kernelHost()
@@ -123,24 +129,14 @@ export function etcdPutsAnywhere(ports: readonly number[]): OneCall {
     for (;;)
       try {
         client ??= await GrpcClient.connect(host, { address: '127.0.0.1', port: ports[at]! })
-        return await withinTime(client.call(kvMethods.put, { key: 'key', value: VALUE }))
+        const put = client.call(kvMethods.put, { key: 'key', value: VALUE })
+        return await unlessAborted(put, AbortSignal.timeout(TIMEOUT_MS))
       } catch {
         client?.close()
         client = null
         at = (at + 1) % ports.length
       }
   }
-}
-
-/** Timeout per request in ms, because a member without a leader leaves requests pending. */
-const TIMEOUT_MS = 50
-
-async function withinTime<T>(answer: Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('too late')), TIMEOUT_MS)
-  })
-  return Promise.race([answer, late]).finally(() => clearTimeout(timer))
 }
 
 /** Puts keys over gRPC directly to the leader, which saves etcd a hop. */
@@ -156,7 +152,7 @@ export async function grpcPuts(
   )
   let number = 0
   return () => {
-    const key = grpcKey(number % KEYS)
+    const key = keyOf(number % KEYS)
     return connections[number++ % count]!.call(kvMethods.put, { key, value: VALUE })
   }
 }
@@ -181,7 +177,7 @@ export async function grpcFill(
       const first = next
       next += FILLED_AT_ONCE
       const success = Array.from({ length: Math.min(FILLED_AT_ONCE, keys - first) }, (_, i) =>
-        grpcPut(grpcKey(first + i)),
+        grpcPut(keyOf(first + i)),
       )
       await client.call(kvMethods.txn, { success })
     }
@@ -190,8 +186,6 @@ export async function grpcFill(
   client.close()
 }
 
-const grpcKey = (number: number): string => `key/${String(number).padStart(9, '0')}`
-
 /** Resolves when a key can be read. */
 export async function grpcGet(
   host: SocketHost,
@@ -199,7 +193,7 @@ export async function grpcGet(
   key: number,
 ): Promise<void> {
   const client = await GrpcClient.connect(host, await grpcLeader(host, members))
-  const { kvs } = await client.call(kvMethods.range, { key: grpcKey(key) })
+  const { kvs } = await client.call(kvMethods.range, { key: keyOf(key) })
   client.close()
   if (kvs.length !== 1) throw new Error('a key is missing')
 }
@@ -243,4 +237,22 @@ export async function grpcLeader(
     await delay(RETRY_MS)
   }
   throw new Error('etcd has no leader')
+}
+
+/** A replicated state machine that does what the store's `put` does. */
+export const keyValues = defineStateMachine({
+  name: 'bench',
+  initial: () => ({ revision: 0, values: new Map<string, Uint8Array>() }),
+  commands: {
+    put(state, { key, value }: { key: string; value: Uint8Array }) {
+      state.values.set(key, value)
+      return ++state.revision
+    },
+  },
+})
+
+export async function machinePuts(host: SocketHost, members: readonly string[]): Promise<OneCall> {
+  const client = await connectStateMachine(host, keyValues, { members })
+  const next = spread(KEYS)
+  return () => client.put({ key: next(), value: VALUE })
 }

@@ -111,13 +111,13 @@ function describe(command: Command): string {
     case CommandKind.JUMP:
       return `${name} to revision ${command.jumped}`
     case CommandKind.PREPARE:
-      return `${name} ${hex(command.prepare.id)} ${command.prepare.change.txn.success.map(describeOperation).join(', ')}`
+      return `${name} ${command.prepare.id.toHex()} ${command.prepare.change.txn.success.map(describeOperation).join(', ')}`
     case CommandKind.DECIDE:
-      return `${name} ${hex(command.decide.id)} ${command.decide.isCommitted ? 'committed' : 'aborted'}${command.decide.byHand ? ' by hand' : ''}`
+      return `${name} ${command.decide.id.toHex()} ${command.decide.isCommitted ? 'committed' : 'aborted'}${command.decide.byHand ? ' by hand' : ''}`
     case CommandKind.COMMIT:
-      return `${name} ${hex(command.commit.id)} ${command.commit.change.txn.success.map(describeOperation).join(', ')}`
+      return `${name} ${command.commit.id.toHex()} ${command.commit.change.txn.success.map(describeOperation).join(', ')}`
     case CommandKind.SITE:
-      return `${name} ${hex(command.site.id)} ${command.site.phase}`
+      return `${name} ${command.site.id.toHex()} ${command.site.phase}`
     case CommandKind.FOUND:
       return `${name} cluster ${command.cluster}`
     case CommandKind.SUCCEED:
@@ -125,13 +125,11 @@ function describe(command: Command): string {
     case CommandKind.PEOPLE:
       return `${name} ${peopleChangeText(command.people.change)}`
     default:
-      return `${name} ${hex(command.forgotten)}`
+      return `${name} ${command.forgotten.toHex()}`
   }
 }
 
 const describeChange = ({ txn }: Change): string => txn.success.map(describeOperation).join(', ')
-
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const keyText = (key: string): string => JSON.stringify(Buffer.from(key, 'latin1').toString())
 
 function describeOperation(operation: Operation): string {

@@ -1,5 +1,7 @@
 /** `putnext sim run LAB`, `sim replay`, `sim shrink`: campaigns of faults over a simulated lab. */
 
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { formatHistory } from '../../../../distributed/campaign/history.ts'
 import { eventText } from '../../../../lab/file/events/events.ts'
@@ -7,20 +9,57 @@ import { readLab } from '../../../../lab/file/lab-file.ts'
 import type { SeedList } from '../../../../lab/sim/seeds.ts'
 import { shrink } from '../../../../lab/sim/shrink.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
+import { stateDirectory } from '../../../../node/base/state-dir.ts'
 import type { Features } from '../../../../node/features.ts'
 import { unlessAborted } from '../../../../stack/base/abort.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import { forShell } from '../../../../stack/base/text/shell.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { checkWritable } from '../../../../stack/host/file/write-error.ts'
+import { makeStateDirectory } from '../../../../stack/host/socket-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
+import type { CommandHost } from '../../../../tools/cli/command-host.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { variablesOf } from '../../../../tools/cli/lab/set-option.ts'
 import type { Output } from '../../../../tools/cli/output.ts'
 import { faultsOfRun } from '../../lab/campaign/faults.ts'
 import { type CampaignResult, runCampaign } from '../../lab/campaign/run.ts'
-import { lastFailure, rememberFailure } from './last-failure.ts'
 import { SeedProgress } from './seed-progress.ts'
+
+const LAST_FAILURE_FILE = '.last-failure.json'
+
+interface FailedCampaign {
+  readonly file: string
+  readonly seconds: number
+  /** The values of `--set`. */
+  readonly settings?: readonly string[]
+}
+
+/**
+ * Remembers the lab of a `sim run` that failed, so that `sim replay` needs only the seed.
+ * A failure to write is ignored: the whole command is printed, too.
+ */
+function rememberFailure({ env }: CommandHost, { file, seconds, settings }: FailedCampaign): void {
+  try {
+    makeStateDirectory(stateDirectory(env))
+    writeFileSync(
+      join(stateDirectory(env), LAST_FAILURE_FILE),
+      JSON.stringify({ file: resolve(file), seconds, settings }),
+    )
+  } catch {}
+}
+
+/** @throws UsageError if none is remembered */
+function lastFailure({ env }: CommandHost): FailedCampaign {
+  try {
+    return JSON.parse(readFileSync(join(stateDirectory(env), LAST_FAILURE_FILE), 'utf8')) as FailedCampaign
+  } catch {
+    throw new UsageError(
+      'LAB is missing, and no "sim run" of a lab has failed',
+      'write: putnext sim replay LAB SEED',
+    )
+  }
+}
 
 const SECONDS = 10
 

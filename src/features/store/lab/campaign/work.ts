@@ -15,6 +15,7 @@ import {
   Comparison,
   OperationKind,
 } from '../../../../distributed/store/protocol/store-types.ts'
+import { pick } from '../../../../lab/sim/fault-kinds.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
 
@@ -65,8 +66,6 @@ export const text = (value: Uint8Array | null | undefined): string | null =>
   value == null ? null : new TextDecoder().decode(value)
 
 const nameOf = (store: StoreClient): string => store.place!.name
-
-const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 
 /** Reads, writes, or compare-and-swaps one register. */
 export async function useRegister({

@@ -101,10 +101,8 @@ export class EtcdChanges {
   ): Promise<ChangeBatch | ChangesTold | Compacted> {
     const { timers } = this.link.host.runtime
     const question = new ChangesQuery(this.link, client, asked)
-    let stop = (): void => {}
-    const late = new Promise<null>(resolve => {
-      stop = () => resolve(null)
-    })
+    const { promise: late, resolve } = Promise.withResolvers<null>()
+    const stop = (): void => resolve(null)
     const timer = new Timer(stop)
     timers.arm(timer, lateAt)
     signal?.addEventListener('abort', stop)

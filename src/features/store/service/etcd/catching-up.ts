@@ -19,7 +19,7 @@ interface Waiting {
 }
 
 /** @returns false while the store is being reopened */
-function holds(exists: () => boolean): boolean {
+export function holds(exists: () => boolean): boolean {
   try {
     return exists()
   } catch (error) {

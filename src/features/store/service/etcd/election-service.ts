@@ -1,9 +1,9 @@
-/** Elections that the server runs for its clients: the owner of the first key in a queue of keys is the leader. */
+/** Elections and locks that the server runs for its clients: the owner of the first key in a queue leads, or has the lock. */
 
 import { answers, type Exchange, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import type { Permit } from '../../../../distributed/store/people/permit.ts'
-import type { KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
+import { type KeyValue, OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
 import { headerOf, messageOf } from './answers.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
@@ -14,8 +14,10 @@ import {
   type LeaderKey,
   type leaderRequest,
   type leaderResponse,
+  lockMethods,
 } from './messages/concurrency.ts'
 import { queueOf } from './permissions.ts'
+import { single } from './requests.ts'
 import { changeIfSame, firstOf, removeIfSame, waitInRow } from './waiting.ts'
 
 export const electionService = (store: EtcdStore, callers: EtcdCallers): Served[] => [
@@ -96,3 +98,15 @@ function observe(
   exchange.onGone = stop
   pollSoon()
 }
+
+export const lockService = (store: EtcdStore): Served[] => [
+  answers(lockMethods.lock, async ({ name, lease }, context) => {
+    const { key, header } = await waitInRow(store, name, { lease }, context)
+    return { header: headerOf(store, header), key }
+  }),
+  answers(lockMethods.unlock, async ({ key }) => {
+    const remove = { key, end: '', previous: false }
+    const { revision } = await done(store, single({ kind: OperationKind.REMOVE, remove }))
+    return { header: headerOf(store, revision) }
+  }),
+]

@@ -16,6 +16,7 @@ import type { Store } from '../../../../distributed/store/server/store.ts'
 import type { Watch } from '../../../../distributed/store/server/watches.ts'
 import type { History } from '../../../../distributed/store/state/history.ts'
 import { doneIn, refusalReply, replyOf } from '../../../../distributed/store/state/replies.ts'
+import { joinHostPort } from '../../../../stack/base/address/hosts.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 
@@ -30,7 +31,7 @@ export interface EtcdMember {
 }
 
 export const urlOf = (address: string, port: number, scheme = 'http'): string =>
-  `${scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`
+  `${scheme}://${joinHostPort(address, port)}`
 
 /** Changes a store's members. Each method resolves when the change is done, and may throw `StoreRefusal`. */
 export interface EtcdMembership {

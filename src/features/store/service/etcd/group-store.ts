@@ -17,7 +17,7 @@ import type { StoreServer } from '../../../../distributed/store/server/server.ts
 import type { Store } from '../../../../distributed/store/server/store.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
-import { CatchingUp } from './catching-up.ts'
+import { CatchingUp, holds } from './catching-up.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, SingleStore, schemeOf, urlOf } from './etcd-store.ts'
 import { GroupMembership } from './group-membership.ts'
@@ -168,12 +168,7 @@ export class GroupStore extends SingleStore {
 
   /** Tests this member's copy. @returns false while the store is being reopened */
   private holds(test: (store: Store) => boolean): boolean {
-    try {
-      return test(this.current())
-    } catch (error) {
-      if (error instanceof StoreRefusal) return false
-      throw error
-    }
+    return holds(() => test(this.current()))
   }
 
   /** The leader trusts what a follower forwards, so a follower that is new or far behind must not decide alone. */

@@ -127,10 +127,6 @@ async function joinThrough({ args, host, signal }: Invocation, request: JoinRequ
       .refusingOld()
       .interruptedBy(signal)
       .json('POST', '/join', request)
-  const sockets = machineSockets()
-  try {
-    return await joinAuthority(sockets, request, signal)
-  } finally {
-    await sockets[Symbol.asyncDispose]()
-  }
+  await using sockets = machineSockets()
+  return await joinAuthority(sockets, request, signal)
 }

@@ -260,11 +260,6 @@ export class Issuer {
     return revoked
   }
 
-  /** The revocation list, as DER. */
-  revocationList(): Uint8Array {
-    return this.signedList().der
-  }
-
   signedList(): SignedList {
     return this.lists.current(this.readClocks())
   }

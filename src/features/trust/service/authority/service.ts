@@ -23,6 +23,7 @@ import {
   WebServer,
 } from '../../../../node/services/http1/server.ts'
 import { KERNEL_ADDRESS } from '../../../../node/services/options.ts'
+import { joinHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { callGuarded } from '../../../../stack/base/rethrow.ts'
 import { isPem } from '../../../../stack/base/text/pem.ts'
@@ -237,7 +238,7 @@ export class AuthorityService {
     const certified = listening.filter(one => addresses.includes(one))
     const host =
       certified.find(one => one === reached) ?? certified[0] ?? addresses[0] ?? dnsNames[0] ?? context.name
-    return config.port === AUTHORITY_PORT ? host : `${host.includes(':') ? `[${host}]` : host}:${config.port}`
+    return config.port === AUTHORITY_PORT ? host : joinHostPort(host, config.port)
   }
 
   /** Serves a further path over HTTPS, as `/login`. The handler gets every method, and also callers without a certificate. */

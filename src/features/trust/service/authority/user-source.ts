@@ -71,10 +71,8 @@ export class UserSource {
 
   private async ask<T>(action: (api: StoreApi) => T | Promise<T>): Promise<T> {
     const { clock, timers } = this.context.host.runtime
-    let timer!: Timer
-    const late = new Promise<never>((_, reject) => {
-      timer = new Timer(() => reject(unreachable()))
-    })
+    const { promise: late, reject } = Promise.withResolvers<never>()
+    const timer = new Timer(() => reject(unreachable()))
     timers.arm(timer, after(clock.now(), milliseconds(STORE_MS)))
     try {
       while (this.asking !== null) await Promise.race([this.asking, late])

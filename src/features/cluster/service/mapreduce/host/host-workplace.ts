@@ -65,15 +65,11 @@ export class HostWorkplace implements Workplace {
   }
 
   async read(name: string, offset: number, size: number): Promise<Uint8Array> {
-    const file = await open(this.own(name), 'r')
-    try {
-      const bytes = Buffer.allocUnsafe(size)
-      const { bytesRead } = await file.read(bytes, 0, size, offset)
-      if (bytesRead === size) return bytes
-      throw new StackError('ERR_DAMAGED', `${name} is shorter than it was`)
-    } finally {
-      await file.close()
-    }
+    await using file = await open(this.own(name), 'r')
+    const bytes = Buffer.allocUnsafe(size)
+    const { bytesRead } = await file.read(bytes, 0, size, offset)
+    if (bytesRead === size) return bytes
+    throw new StackError('ERR_DAMAGED', `${name} is shorter than it was`)
   }
 
   async append(name: string, bytes: Uint8Array): Promise<void> {

@@ -3,10 +3,10 @@
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
 import { importedNames } from '../../../../../stack/base/text/imports.ts'
+import { isExecutable } from '../../../../../stack/host/privilege.ts'
 import { versionOf } from '../host/file-version.ts'
 import { CODE_FILES, type JobCode, type Step, StepKind } from '../mapreduce-types.ts'
 import { argumentsOf } from '../steps/functions.ts'
-import { isProgram } from '../steps/program.ts'
 
 const JAVASCRIPT = /\.[cm]?[jt]s$/
 /** Endings that `require` tries. */
@@ -45,7 +45,7 @@ function scriptsOf(command: string, folder: string): string[] {
     const before = words.slice(0, at).join(' ')
     if (!isFile(path) || before.endsWith('>')) return []
     if (SCRIPT.test(word) || BEFORE_SCRIPT.test(before)) return [path]
-    return isProgram(path) && !SYSTEM.test(path) ? [path] : []
+    return isExecutable(path) && !SYSTEM.test(path) ? [path] : []
   })
 }
 

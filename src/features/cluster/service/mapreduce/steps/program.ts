@@ -1,9 +1,10 @@
 /** Runs a program that reads lines and writes `KEY<TAB>VALUE`, as Hadoop Streaming does. */
+
 import { once } from 'node:events'
-import { accessSync, constants, statSync } from 'node:fs'
 import { constants as system } from 'node:os'
 import { resolve } from 'node:path'
 import { StackError } from '../../../../../stack/base/errors.ts'
+import { isExecutable } from '../../../../../stack/host/privilege.ts'
 import { killPiped, startFilter } from '../../../../../stack/host/process/program-family.ts'
 import { LINE_BYTES_MAX } from '../limits.ts'
 import { afterEnd, endOfLine } from '../task/lines.ts'
@@ -45,15 +46,6 @@ export function endPrograms(): void {
   for (const pid of running) killPiped(pid)
 }
 
-export function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK)
-    return statSync(path).isFile()
-  } catch {
-    return false
-  }
-}
-
 /**
  * @param input - chunks for stdin; each is written before the next is requested
  * @throws StackError `ERR_NOT_FOUND` if there is no such program; `ERR_HOST` if it fails
@@ -67,7 +59,7 @@ export async function runStepProgram(
   const env = { ...process.env, ...environment }
   // As with Hadoop, the task's folder is searched before PATH.
   const here = resolve(folder, file)
-  const program = startFilter({ command: [isProgram(here) ? here : file, ...args], cwd: folder, env })
+  const program = startFilter({ command: [isExecutable(here) ? here : file, ...args], cwd: folder, env })
   const { child, stdout, stderr } = program
   const stdin = program.stdin!
   const { pid } = child

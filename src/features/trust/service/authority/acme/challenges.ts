@@ -1,8 +1,10 @@
 /** Validates the challenges http-01 (RFC 8555 §8.3, RFC 8738) and dns-01 (§8.4). */
+
 import { createHash } from 'node:crypto'
 import { findTexts } from '../../../../../node/dns/queries.ts'
 import { hostOfUrl, type WebCall, webCall } from '../../../../../node/services/http1/client.ts'
 import { httpField } from '../../../../../node/services/http1/http-head.ts'
+import { joinHostPort } from '../../../../../stack/base/address/hosts.ts'
 import type { SocketHost } from '../../../../../stack/socket/host.ts'
 import { canonicalSubject, matchesPolicy } from '../policy.ts'
 import type { PendingChallenge } from './ordering.ts'
@@ -38,9 +40,7 @@ export function validateChallenge(
 /** Errors never quote the host's answer: a client could read pages that only the authority can reach. */
 async function fetchToken(setup: ChallengeSetup, challenge: PendingChallenge): Promise<AcmeProblem | null> {
   const { name, token, keyAuthorization } = challenge
-  const first = new URL(
-    `http://${name.includes(':') ? `[${name}]` : name}:${setup.httpPort}/.well-known/acme-challenge/${token}`,
-  )
+  const first = new URL(`http://${joinHostPort(name, setup.httpPort)}/.well-known/acme-challenge/${token}`)
   const wrong = (fault: string): AcmeProblem => new AcmeProblem('incorrectResponse', `${first} ${fault}`)
   const { trust, signal } = setup
   for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {

@@ -275,7 +275,7 @@ describe('hosts', () => {
     ]
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200])
     expect(client.post('revoke', first).problem).toMatch('alreadyRevoked')
-    const { revoked } = parseRevocationList(authority.issuer.revocationList())
+    const { revoked } = parseRevocationList(authority.issuer.signedList().der)
     expect([...revoked.keys()]).toEqual(chains.map(pem => parseCertificates(pem)[0]!.serial))
   })
 })
@@ -399,7 +399,7 @@ describe('nodes', () => {
     authority.restart({ signers: undefined }, signer)
     revoke(bob!)
     expect(() => revoke(new BareAuthority().ca.holder('person:carol').chain)).toThrow('another "test root"')
-    const list = parseRevocationList(authority.issuer.revocationList())
+    const list = parseRevocationList(authority.issuer.signedList().der)
     const later = ca.credentials('n9')
     later.replaceRevocations(list, signer.chain)
     for (const chain of [erin!, bob!, parseCertificates(host)]) {
@@ -431,7 +431,7 @@ describe('nodes', () => {
 
 describe('a CA whose clock is set', () => {
   const YEAR_MS = 365 * 24 * HOUR_MS
-  const listOf = ({ issuer }: BareAuthority) => parseRevocationList(issuer.revocationList())
+  const listOf = ({ issuer }: BareAuthority) => parseRevocationList(issuer.signedList().der)
   const certify = (
     { issuer }: BareAuthority,
     kind: 'node' | 'person',
