@@ -29,3 +29,13 @@ export function sumCounters<Name extends string>(all: readonly Readonly<Counters
       sums.set(name, sums.has(name) ? addCounter(name, sums.get(name)!, value) : value)
   return Object.fromEntries(sums) as Counters<Name>
 }
+
+/** Most counters of a user's driver or protocol. Names that come from packets would otherwise fill the memory. */
+const OWN_COUNTERS_MAX = 64
+
+/** Increments a counter that a user's code names. */
+export function countByName(counters: Counters, name: string): void {
+  if (Object.hasOwn(counters, name)) counters[name]!++
+  else if (Object.keys(counters).length < OWN_COUNTERS_MAX) counters[name] = 1
+  else counters['other'] = (counters['other'] ?? 0) + 1
+}

@@ -9,5 +9,5 @@ export const roleMarks = (target: MarkTarget): ReadonlyMap<string, Mark> => role
 export function keepRole(target: MarkTarget, mark: Mark & Required<Pick<Mark, 'role'>>): void {
   const [part, role] = mark.role
   if (role === null) roles.get(target)?.delete(part)
-  else roles.set(target, (roles.get(target) ?? new Map<string, Mark>()).set(part, mark))
+  else roles.getOrInsertComputed(target, () => new Map()).set(part, mark)
 }

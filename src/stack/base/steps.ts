@@ -45,9 +45,7 @@ export class Pacer {
   }
 
   static of(time: Time): Pacer {
-    const pacer = Pacer.ofNodes.get(time.timers) ?? new Pacer(time)
-    Pacer.ofNodes.set(time.timers, pacer)
-    return pacer
+    return Pacer.ofNodes.getOrInsertComputed(time.timers, () => new Pacer(time))
   }
 
   /**

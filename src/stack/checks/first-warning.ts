@@ -10,7 +10,6 @@ const warned = new WeakMap<EventSink, Map<string, Set<string>>>()
 /** Returns true once for each topic of a module on a stack. */
 export function isFirstWarning(runtime: EventSink, module: string, topic: string): boolean {
   if (warned.get(runtime)?.get(module)?.has(topic)) return false
-  const modules = warned.get(runtime) ?? new Map<string, Set<string>>()
-  warned.set(runtime, modules.set(module, (modules.get(module) ?? new Set<string>()).add(topic)))
+  warned.getOrInsert(runtime, new Map()).getOrInsert(module, new Set()).add(topic)
   return true
 }

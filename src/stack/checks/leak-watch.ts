@@ -65,13 +65,13 @@ export class LeakWatch {
       const { queue } = mp.keeper as ModuleSupervisor
       if (queue.stream.runtime !== runtime || !isIdle(mp)) continue
       const holder = queue.removed ? queue.info : queue
-      if (!held.has(holder)) held.set(holder, [])
-      if (++mp.heldChecks > 1) held.get(holder)!.push(mp)
+      const stale = held.getOrInsertComputed(holder, () => [])
+      if (++mp.heldChecks > 1) stale.push(mp)
     }
     runtime.leaks.isNeeded = held.size > 0
     for (const [holder, stale] of held) {
-      if (!this.suspects.has(holder)) this.suspects.set(holder, new Suspect())
-      judge(runtime, this.suspects.get(holder)!, stale)
+      const suspect = this.suspects.getOrInsertComputed(holder, () => new Suspect())
+      judge(runtime, suspect, stale)
     }
   }
 }

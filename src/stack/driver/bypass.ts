@@ -248,8 +248,7 @@ export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null):
       // Schedule this queue like a device, so that frames already read from memory are handled before more are read.
       q.level = q.scheduler.devices
       const options = checkOptions(given)
-      const memories = folders.get(options.folder) ?? new Memories(files, options.folder)
-      folders.set(options.folder, memories)
+      const memories = folders.getOrInsertComputed(options.folder, folder => new Memories(files, folder))
       return new Bypass(q, memories, options, watchOf)
     },
     close: ({ state, stream }) => {

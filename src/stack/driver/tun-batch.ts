@@ -112,8 +112,7 @@ export class TunBatch {
     this.vnet = vnet
     this.headsMax = isSocket ? SOCKET_PACKETS : BATCH_PACKETS
     this.spillsMax = isSocket ? SOCKET_PACKETS : SPILL_BLOCKS
-    this.blocks = blocksOf.get(arena) ?? new ReadBlocks()
-    blocksOf.set(arena, this.blocks)
+    this.blocks = blocksOf.getOrInsertComputed(arena, () => new ReadBlocks())
     this.blocks.devices++
     const { desc } = this
     desc[DESC_HEAD_CAPACITY] = HEAD_CAPACITY

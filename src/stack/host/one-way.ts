@@ -1,19 +1,11 @@
-/** Encodes the rtnetlink messages that cut a link one way, or silence a host. @see rtnetlink(7) */
-import {
-  LITTLE_ENDIAN,
-  NetlinkWriter,
-  NLM_F_ACK,
-  NLM_F_CREATE,
-  NLM_F_EXCL,
-  NLM_F_REPLACE,
-} from './netlink/netlink.ts'
+/** Encodes the rtnetlink messages that cut a link one way. @see rtnetlink(7) */
+import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_CREATE, NLM_F_REPLACE } from './netlink/netlink.ts'
 import { familyOf } from './netlink/rtnetlink.ts'
 
 const [RTM_NEWNEIGH, RTM_NEWQDISC, RTM_DELQDISC] = [28, 36, 37]
 const [NDMSG_SIZE, TCMSG_SIZE] = [12, 20]
 const [NDA_DST, NDA_LLADDR, TCA_KIND] = [1, 2, 1]
 const [NUD_STALE, NUD_PERMANENT] = [0x04, 0x80]
-const [RTM_NEWRULE, RTM_DELRULE, RULE_HEADER_SIZE, FRA_PRIORITY, FR_ACT_BLACKHOLE] = [32, 33, 12, 6, 6]
 const TC_H_ROOT = 0xffff_ffff
 const SET = NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE
 
@@ -25,17 +17,6 @@ export function encodeBlackhole(sequence: number, link: number, isOn: boolean): 
     view.setUint32(at + 12, TC_H_ROOT, LITTLE_ENDIAN)
   })
   return writer.string(TCA_KIND, 'blackhole').finish()
-}
-
-/** As `ip rule add blackhole priority 0`, or its removal. @param family - AF_INET or AF_INET6 */
-export function encodeBlackholeRule(sequence: number, family: number, isOn: boolean): Uint8Array {
-  const flags = isOn ? NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL : NLM_F_ACK
-  const writer = new NetlinkWriter(isOn ? RTM_NEWRULE : RTM_DELRULE, flags, sequence)
-  writer.fixed(RULE_HEADER_SIZE, (view, at) => {
-    view.setUint8(at, family)
-    view.setUint8(at + 7, FR_ACT_BLACKHOLE)
-  })
-  return writer.u32(FRA_PRIORITY, 0).finish()
 }
 
 export interface KernelNeighbour {

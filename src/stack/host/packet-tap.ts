@@ -1,9 +1,8 @@
 /** A packet socket for captures: it reports each frame with the kernel's time and the interface. @see packet(7) */
-import { StackError } from '../base/errors.ts'
 import { TAG_AT, TAG_BYTES } from '../base/vlan.ts'
 import { type Advice, orThrow } from './host-error.ts'
 import { PACKET_MR_PROMISC, widenReceiveBuffer } from './packet.ts'
-import { DESC_WORDS, POLL_READABLE, type PortId, type Shim, shimHint } from './shim.ts'
+import { DESC_WORDS, POLL_READABLE, type PortId, requireShimCall, type Shim } from './shim.ts'
 
 /** The words that `packetCapture` reports; native-shims/packet.c has the same table. */
 const [INTERFACE, TYPE, PROTOCOL, SECONDS, MICROS, STATUS, NETWORK, TAG, FACTS] = [0, 1, 2, 3, 4, 5, 6, 7, 8]
@@ -61,10 +60,7 @@ export class PacketTap {
 
   /** @throws StackError */
   constructor(shim: Shim, { namespace, index = 0, name, advice, onFrame }: PacketTapOptions) {
-    if ((shim as Partial<Shim>).packetCapture === undefined)
-      throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
-        hint: shimHint(),
-      })
+    requireShimCall(shim, 'packetCapture')
     const action = `capture on ${name}`
     this.shim = shim
     this.onFrame = onFrame

@@ -9,8 +9,8 @@ import { StackError } from '../base/errors.ts'
 import { type Advice, orThrow } from './host-error.ts'
 import { LinkControl } from './netlink/links.ts'
 import { ARPHRD_ETHER, type KernelLink } from './netlink/rtnetlink.ts'
-import { type Shim, type ShimPacket, shimHint } from './shim.ts'
-import { OFFLOAD_CSUM, OFFLOAD_TSO4, OFFLOAD_TSO6, type TunDevice, VNET_HEADER_SIZE } from './tun.ts'
+import { requireShimCall, type Shim, type ShimPacket } from './shim.ts'
+import { OFFLOAD_TSO, type TunDevice, VNET_HEADER_SIZE } from './tun.ts'
 
 /** Size in bytes of the socket's receive buffer: room for several 64 KiB super-packets and their answers. */
 const BUFFER_BYTES = 4 * 1024 * 1024
@@ -65,11 +65,7 @@ const ADVICE: Advice = {
  */
 export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevice {
   const { name, namespace = '', offload = true } = options
-  // build/ may contain a binary that is older than the sources.
-  if ((shim as Partial<ShimPacket>).packetOpen === undefined)
-    throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
-      hint: shimHint(),
-    })
+  requireShimCall(shim, 'packetOpen')
   const { index, mtu } = ethernetInterface(shim, namespace, name)
   const fd =
     options.descriptor ?? orThrow(shim.packetOpen(namespace), `open a packet socket for ${name}`, ADVICE)
@@ -85,7 +81,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
     orThrow(shim.packetJoin(fd, index, PACKET_MR_ALLMULTI, 0, 0), `receive groups on ${name}`)
     // The kernel refuses to bind a socket that is in a group.
     if (options.descriptor === undefined) orThrow(shim.packetBind(fd, index), `receive from ${name}`)
-    const offloads = hasHeader && offload ? OFFLOAD_CSUM | OFFLOAD_TSO4 | OFFLOAD_TSO6 : 0
+    const offloads = hasHeader && offload ? OFFLOAD_TSO : 0
     return { fd, name, vnetHeaderBytes: hasHeader ? VNET_HEADER_SIZE : 0, offloads, mtu }
   } catch (error) {
     shim.fdClose(fd)

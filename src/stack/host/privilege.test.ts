@@ -80,7 +80,6 @@ describe('host/privilege', () => {
     () => {
       const facts = readPrivileges()
       expect(facts.uid).toBe(process.geteuid?.())
-      expect(facts.kernelRelease).toMatch(/^\d+\.\d+/)
     },
   )
 })

@@ -36,7 +36,6 @@ export interface Privileges {
   readonly tun: TunNode
   /** First C compiler in PATH, or null. */
   readonly compiler: string | null
-  readonly kernelRelease: string
 }
 
 /** @param status - text of `/proc/self/status` */
@@ -158,6 +157,5 @@ export function readPrivileges(): Privileges {
     userNamespacesBarredBy: userNamespaceBar(),
     tun: inspectTunNode(),
     compiler: findProgram(['cc', 'gcc', 'clang']),
-    kernelRelease: readText('/proc/sys/kernel/osrelease'),
   }
 }

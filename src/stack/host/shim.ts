@@ -454,3 +454,11 @@ export function tryShim(root: string = PACKAGE_ROOT): Shim | null {
     throw error
   }
 }
+
+/** The folder `build` may hold an addon that is older than the sources. @throws StackError `ERR_SHIM_MISSING` */
+export function requireShimCall(shim: Shim, call: keyof Shim): void {
+  if (shim[call] === undefined)
+    throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
+      hint: shimHint(),
+    })
+}

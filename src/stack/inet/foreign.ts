@@ -56,8 +56,7 @@ const byStack = new WeakMap<InetStack, ForeignAddresses>()
 
 /** The first call turns foreign addresses on, for the rest of the stack's life. */
 export function foreignOf(stack: InetStack): ForeignAddresses {
-  if (!byStack.has(stack)) byStack.set(stack, new ForeignAddresses(stack))
-  return byStack.get(stack)!
+  return byStack.getOrInsertComputed(stack, () => new ForeignAddresses(stack))
 }
 
 export class ForeignAddresses {

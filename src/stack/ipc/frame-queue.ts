@@ -1,7 +1,7 @@
 /** The queue of outgoing frames: one ring of header words and one of bodies. */
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { messageBytes } from '../streams/mblk/message.ts'
+import { messageBytes, pinnedBytes } from '../streams/mblk/message.ts'
 import { DATA, DATAGRAM, MESSAGE_COST_BYTES } from './protocol.ts'
 
 const FIRST_CAPACITY = 64
@@ -31,7 +31,7 @@ export class FrameQueue {
     words[slot * WORDS + 3] = detail
     this.bodies[slot] = mp
     this.bytes += length
-    if (mp !== null && kind !== DATA && kind !== DATAGRAM) this.textBytes += blockBytes(mp)
+    if (mp !== null && kind !== DATA && kind !== DATAGRAM) this.textBytes += pinnedBytes(mp)
   }
 
   /** Queued bytes plus a fixed cost per frame. */
@@ -70,7 +70,7 @@ export class FrameQueue {
     const mp = this.bodies[this.first]!
     const kind = this.word(0, 1)
     this.bytes -= this.lengthAt(0)
-    if (mp !== null && kind !== DATA && kind !== DATAGRAM) this.textBytes -= blockBytes(mp)
+    if (mp !== null && kind !== DATA && kind !== DATAGRAM) this.textBytes -= pinnedBytes(mp)
     this.bodies[this.first] = null
     this.first = (this.first + 1) & (this.capacity - 1)
     this.count--
@@ -83,11 +83,4 @@ export class FrameQueue {
       if (mp !== null) freemsg(mp)
     }
   }
-}
-
-/** The memory that a body pins. */
-function blockBytes(mp: Mblk): number {
-  let bytes = 0
-  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bytes += bp.dblk.lim - bp.dblk.base
-  return bytes
 }

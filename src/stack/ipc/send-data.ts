@@ -1,7 +1,7 @@
 /** Splits outgoing data into frame bodies that fit the size limit and lie in memory that the channel can send. */
 import { dupmsg, freeb } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { adjmsg, dropEmptyHead, messageBytes } from '../streams/mblk/message.ts'
+import { adjmsg, dropEmptyHead, lastBlock, messageBytes } from '../streams/mblk/message.ts'
 import { BODY_BYTES_MAX, costOf } from './protocol.ts'
 
 /** The memory from which a process may send. */
@@ -60,7 +60,7 @@ export class Cutter {
     end.type = mp.type
     const result = this.split(mp, most)
     if (this.rest === null) this.rest = end
-    else joined(this.rest, end)
+    else lastBlock(this.rest).cont = end
     return result === 'sent' ? 'more' : result
   }
 
@@ -93,12 +93,6 @@ export class Cutter {
     this.rest = dropEmptyHead(mp)
     return 'more'
   }
-}
-
-function joined(mp: Mblk, tail: Mblk): void {
-  let last = mp
-  while (last.cont !== null) last = last.cont
-  last.cont = tail
 }
 
 /** The credit that a body costs. */

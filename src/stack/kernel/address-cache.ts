@@ -5,11 +5,11 @@
 import {
   formatV4Word,
   formatV6Words,
-  fromV4Word,
   type IpAddress,
   isMapped,
   parseAddress,
   UNSPECIFIED_V6,
+  unmapped,
 } from '../base/address/address.ts'
 import { hasZone } from '../base/address/zone.ts'
 import { REMOTE } from '../transport/unitdata.ts'
@@ -36,9 +36,7 @@ export class AddressCache {
   }
 
   parse(text: string): IpAddress {
-    const address = parseAddress(text) ?? UNSPECIFIED_V6
-    const [w0, w1, w2, w3] = address.words
-    return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address
+    return unmapped(parseAddress(text) ?? UNSPECIFIED_V6)
   }
 
   /**

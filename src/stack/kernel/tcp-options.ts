@@ -2,14 +2,14 @@
 import type { Socket } from 'node:net'
 import {
   formatAddress,
-  fromV4Word,
   type IpAddress,
-  isMapped,
   parseAddress,
   UNSPECIFIED_V6,
+  unmapped,
 } from '../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../base/address/zone.ts'
 import { StackError } from '../base/errors.ts'
+import { addressArgument } from '../transport/arguments.ts'
 import type { SocketName } from '../transport/names.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
 import { type RequestReader, readSupportedSettings } from '../transport/socket-requests.ts'
@@ -38,12 +38,10 @@ export const KERNEL_READER: RequestReader = { address: kernelAddress, settings: 
 
 /** Parses an address, converting a v4-mapped one to IPv4. @throws StackError `ERR_BAD_ADDRESS` */
 export function kernelAddress(command: string, text: unknown): IpAddress {
-  const address = typeof text === 'string' ? parseAddress(text) : null
-  if (address === null)
-    throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is not an IP address`)
-  const [w0, w1, w2, w3] = address.words
+  const address = addressArgument(command, text)
+  const [w0, w1] = address.words
   if (w0 === LINK_LOCAL_WORD && w1 !== 0) checkZone(text as string)
-  return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address
+  return address
 }
 
 /**
@@ -64,9 +62,7 @@ export function socketName(address: IpAddress, port: number): SocketName {
 
 /** Converts an address and port from Node to a socket name. A missing address becomes the unspecified address. */
 export function nodeName(address: string | undefined, port: number | undefined): SocketName {
-  const parsed = parseAddress(address ?? '::') ?? UNSPECIFIED_V6
-  const [w0, w1, w2, w3] = parsed.words
-  return socketName(isMapped(w0, w1, w2) ? fromV4Word(w3) : parsed, port ?? 0)
+  return socketName(unmapped(parseAddress(address ?? '::') ?? UNSPECIFIED_V6), port ?? 0)
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for a setting that Node's kernel sockets lack */

@@ -5,7 +5,8 @@ import { didYouMean } from '../base/text/did-you-mean.ts'
 import { after, type Instant, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
-import type { Holder, Mblk } from '../streams/mblk/mblk.ts'
+import type { Holder } from '../streams/mblk/mblk.ts'
+import { pinnedBytes } from '../streams/mblk/message.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import type { PacketAccess } from './checked/access.ts'
 import { copyRange } from './payload.ts'
@@ -50,12 +51,6 @@ export function checkHoldLimits(module: string, given: HoldLimits = {}): Require
   return { ...DEFAULTS, ...Object.fromEntries(entries) }
 }
 
-function memoryOf(mp: Mblk): number {
-  let bytes = 0
-  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bytes += bp.dblk.lim - bp.dblk.base
-  return bytes
-}
-
 type Loss = 'hold-full' | 'hold-timeout' | 'hold-flushed' | 'hold-removed'
 
 export class HeldPackets implements Holder {
@@ -92,10 +87,10 @@ export class HeldPackets implements Holder {
     if (runtime.arena.isLow) return this.overflow(access, "the stack's memory is low", 'no-memory')
     // A device may have read a small packet into a block of 64 KiB.
     const isWasteful =
-      cursor.size + HEADROOM_BYTES <= FRAME_BLOCK_BYTES && memoryOf(cursor.message!) > FRAME_BLOCK_BYTES
+      cursor.size + HEADROOM_BYTES <= FRAME_BLOCK_BYTES && pinnedBytes(cursor.message!) > FRAME_BLOCK_BYTES
     if (isWasteful && !cursor.compact()) return this.tally.countDrop(cursor.dropped)
     const mp = cursor.message!
-    const bytes = memoryOf(mp)
+    const bytes = pinnedBytes(mp)
     if (this.bytes + bytes > limits.bytes) return this.overflow(access, `it holds ${this.bytes} bytes`)
     // The check for leaks leaves messages alone that built-in code holds.
     mp.at = this

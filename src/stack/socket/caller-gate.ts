@@ -10,6 +10,7 @@ import {
   parsePrefix,
   prefixContains,
   sameAddress,
+  unmapped,
 } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
@@ -283,11 +284,6 @@ export class CallerGate {
 function hostOf(text: string): IpAddress | null {
   const address = parseAddress(text.split('%')[0]!)
   return address === null ? null : unmapped(address)
-}
-
-function unmapped(address: IpAddress): IpAddress {
-  const [w0, w1, w2, w3] = address.words
-  return isMapped(w0, w1, w2) ? fromV4Word(w3) : address
 }
 
 function prefixOf(text: string): Prefix | null {

@@ -48,28 +48,21 @@ export function systemError(
   return Object.assign(error, fields) as unknown as SystemCallError
 }
 
-/** Messages of the errors that node:dgram throws without arguments, and the kind of each. */
+/** Messages of the errors that node:dgram throws without arguments. */
 const USAGE = {
-  ERR_SOCKET_ALREADY_BOUND: [Error, 'Socket is already bound'],
-  ERR_SOCKET_BAD_BUFFER_SIZE: [TypeError, 'Buffer size must be a positive integer'],
-  ERR_SOCKET_BAD_TYPE: [TypeError, 'Bad socket type specified. Valid types are: udp4, udp6'],
-  ERR_SOCKET_DGRAM_IS_CONNECTED: [Error, 'Already connected'],
-  ERR_SOCKET_DGRAM_NOT_CONNECTED: [Error, 'Not connected'],
-  ERR_SOCKET_DGRAM_NOT_RUNNING: [Error, 'Not running'],
+  ERR_SOCKET_ALREADY_BOUND: 'Socket is already bound',
+  ERR_SOCKET_DGRAM_IS_CONNECTED: 'Already connected',
+  ERR_SOCKET_DGRAM_NOT_RUNNING: 'Not running',
 } as const
 
-/** Creates the error that Node.js throws for a misused socket, with the class and message that belong to `code`. */
+/** Creates the error that Node.js throws for a misused socket, with the message that belongs to `code`. */
 export function usageError(code: keyof typeof USAGE): CodedError {
-  const [Kind, message] = USAGE[code]
-  return coded(Kind, code, message)
+  return coded(Error, code, USAGE[code])
 }
 
-/**
- * Creates the `ERR_SOCKET_BAD_PORT` RangeError of Node.js. `allowZero` selects the valid range that the message states.
- */
-export function badPortError(value: unknown, allowZero: boolean): CodedError {
-  const message = `Port should be ${allowZero ? '>=' : '>'} 0 and < 65536. ${received(value)}.`
-  return coded(RangeError, 'ERR_SOCKET_BAD_PORT', message)
+/** Creates the `ERR_SOCKET_BAD_PORT` RangeError of Node.js, for a call that refuses port 0. */
+export function badPortError(value: unknown): CodedError {
+  return coded(RangeError, 'ERR_SOCKET_BAD_PORT', `Port should be > 0 and < 65536. ${received(value)}.`)
 }
 
 /** The error that `setRecvBufferSize` and similar calls throw when the system refuses. */

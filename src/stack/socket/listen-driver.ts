@@ -13,8 +13,7 @@ const drivers = new WeakMap<Runtime, Map<string, ListenDriver>>()
 
 /** Makes servers that open this port from now on use the driver and address in `to`. */
 export function setListenDriver(runtime: Runtime, protocol: Protocol, port: number, to: ListenDriver): void {
-  if (!drivers.has(runtime)) drivers.set(runtime, new Map())
-  drivers.get(runtime)!.set(`${protocol} ${port}`, to)
+  drivers.getOrInsert(runtime, new Map()).set(`${protocol} ${port}`, to)
 }
 
 /** @returns null to use the runtime's own driver: the port is not redirected, or the server has a different address */

@@ -1,6 +1,6 @@
 /** Validates request arguments and stream options, which come from outside. */
 
-import { fromV4Word, type IpAddress, isMapped, parseAddress } from '../base/address/address.ts'
+import { type IpAddress, parseAddress, unmapped } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
 import { checkKnownKeys } from '../base/known-keys.ts'
 
@@ -32,6 +32,5 @@ export function addressArgument(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: ${JSON.stringify(text)} is not an IP address`)
-  const [w0, w1, w2, w3] = address.words
-  return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address
+  return unmapped(address)
 }

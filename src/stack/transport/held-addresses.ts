@@ -34,8 +34,7 @@ export class HeldAddresses {
   constructor(network: AddressHolder, name: string) {
     this.network = network
     this.name = name
-    this.owners = owners.get(network) ?? new Map()
-    owners.set(network, this.owners)
+    this.owners = owners.getOrInsert(network, new Map())
   }
 
   get all(): string[] {

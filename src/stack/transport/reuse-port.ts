@@ -1,5 +1,34 @@
-/** Shares flows among the sockets that have one address and port with `reusePort`, as SO_REUSEPORT does on Linux. */
+/**
+ * Lets several TCP listeners or UDP endpoints have one port. Those with one address and `reusePort` share its flows, as
+ * with SO_REUSEPORT on Linux.
+ */
 import { REMOTE } from './unitdata.ts'
+
+/** Which local addresses of a family a socket accepts: none, any, or only its own. */
+export const ACCEPT_NONE = 0
+export const ACCEPT_ANY = 1
+export const ACCEPT_EXACT = 2
+
+type BoundSocket = Readonly<
+  Record<'accept4' | 'accept6' | `local${0 | 1 | 2 | 3}`, number> &
+    Record<'reuseAddress' | 'reusePort', boolean>
+>
+
+/**
+ * Whether two sockets conflict on a port: their families and addresses overlap, and they have neither
+ * `reuseAddress` nor `reusePort` in common.
+ */
+export function inTheWay(a: BoundSocket, b: BoundSocket): boolean {
+  if (a === b || (a.reuseAddress && b.reuseAddress) || (a.reusePort && b.reusePort)) return false
+  const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
+  if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
+  const both6 = a.accept6 !== ACCEPT_NONE && b.accept6 !== ACCEPT_NONE
+  return both6 && (a.accept6 === ACCEPT_ANY || b.accept6 === ACCEPT_ANY || sameLocal(a, b))
+}
+
+function sameLocal(a: BoundSocket, b: BoundSocket): boolean {
+  return a.local0 === b.local0 && a.local1 === b.local1 && a.local2 === b.local2 && a.local3 === b.local3
+}
 
 /** A listener or an endpoint, in the list of its port. */
 interface PortMember<T> {

@@ -8,13 +8,12 @@ import { hideTickets } from '../../node/watch/hide-tickets.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { flowOf, HIDDEN, PACKET_FLOWS } from '../../node/watch/packet-flow.ts'
 import { HEAD_BYTES } from '../../node/watch/packet-ring.ts'
+import { ETHERNET_HEADER_SIZE, ETHERTYPE_ARP, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../stack/base/wire.ts'
 import { ipv4TotalLength } from '../../stack/inet/wire/ipv4.ts'
 import { ipv6PayloadLength } from '../../stack/inet/wire/ipv6.ts'
 import { PacketCursor } from '../../stack/packet/reader.ts'
 import { LinkFrames } from './link-frames.ts'
 
-const ETHER_BYTES = 14
-const [ETHER_IPV4, ETHER_ARP, ETHER_IPV6] = [0x0800, 0x0806, 0x86dd]
 const ARP_BYTES = 28
 /** Most frames that are read between two calls of `take`. The kernel keeps the next ones, and drops the rest. */
 const FRAMES_MAX = 2_000
@@ -27,7 +26,7 @@ export class HostTap {
   private readonly node: string
   private readonly namespace: { readonly path: string; readonly inode: number | undefined }
   private readonly links: LinkFrames
-  private readonly frame = Buffer.alloc(ETHER_BYTES + HEAD_BYTES)
+  private readonly frame = Buffer.alloc(ETHERNET_HEADER_SIZE + HEAD_BYTES)
   /** True without `ethernet`. Neighbours are known then, and the kernel's own messages about them are noise. */
   private readonly isRouted: boolean
   /** The port of `services.view`. The nodes leave out its packets, which carry its ticket. */
@@ -77,7 +76,7 @@ export class HostTap {
     for (; this.frames < FRAMES_MAX; this.frames++) {
       const length = this.links.read()
       if (length < 0) return
-      if (length >= ETHER_BYTES) this.keep(length)
+      if (length >= ETHERNET_HEADER_SIZE) this.keep(length)
     }
     this.links.pause()
   }
@@ -87,13 +86,13 @@ export class HostTap {
     const { link, isSent } = this.links
     const bytes = packetBytesOf(frame)
     if (bytes === 0 || (this.isRouted && isForNeighbours(frame))) return
-    const wptr = Math.min(length, ETHER_BYTES + bytes)
-    reader.readBytes(frame, ETHER_BYTES, wptr)
+    const wptr = Math.min(length, ETHERNET_HEADER_SIZE + bytes)
+    reader.readBytes(frame, ETHERNET_HEADER_SIZE, wptr)
     // The host is the client of the hidden port, so the direction is turned round.
     const flow = flowOf(reader, !isSent, this.hiddenPort)
     if (flow === HIDDEN) return
     if (!this.budget.admits(flow)) return void this.leftOut++
-    const head = hideTickets(frame.subarray(ETHER_BYTES, wptr)).toString('base64')
+    const head = hideTickets(frame.subarray(ETHERNET_HEADER_SIZE, wptr)).toString('base64')
     this.entries.push({ type: 'packet', node, us: hostNowUs(), link, isSent, bytes, head })
   }
 }
@@ -101,15 +100,15 @@ export class HostTap {
 /** @returns the size of the frame's IP packet or ARP message; 0 if it has none */
 function packetBytesOf(frame: Buffer): number {
   const type = frame.readUInt16BE(12)
-  if (type === ETHER_ARP) return ARP_BYTES
-  if (type === ETHER_IPV4) return ipv4TotalLength(frame, ETHER_BYTES)
-  return type === ETHER_IPV6 ? 40 + ipv6PayloadLength(frame, ETHER_BYTES) : 0
+  if (type === ETHERTYPE_ARP) return ARP_BYTES
+  if (type === ETHERTYPE_IPV4) return ipv4TotalLength(frame, ETHERNET_HEADER_SIZE)
+  return type === ETHERTYPE_IPV6 ? 40 + ipv6PayloadLength(frame, ETHERNET_HEADER_SIZE) : 0
 }
 
 /** True for ARP, for neighbour discovery (RFC 4861), and for MLD, which has a hop-by-hop header (RFC 3810 §5). */
 function isForNeighbours(frame: Buffer): boolean {
-  if (frame.readUInt16BE(12) !== ETHER_IPV6) return frame.readUInt16BE(12) === ETHER_ARP
-  const nextHeader = frame[ETHER_BYTES + 6]
-  const type = nextHeader === 58 ? frame[ETHER_BYTES + 40]! : 0
+  if (frame.readUInt16BE(12) !== ETHERTYPE_IPV6) return frame.readUInt16BE(12) === ETHERTYPE_ARP
+  const nextHeader = frame[ETHERNET_HEADER_SIZE + 6]
+  const type = nextHeader === 58 ? frame[ETHERNET_HEADER_SIZE + 40]! : 0
   return (frame[0] === 0x33 && nextHeader === 0) || (type >= 133 && type <= 137)
 }

@@ -7,6 +7,7 @@ import { ConnectionReports } from '../../node/watch/connection-reports.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { kernelConnections } from '../../stack/host/netlink/tcp-diag.ts'
+import { finding } from './feed.ts'
 
 /** The pause after a round is at least this many times its processor time. So a large lab is sampled less often. */
 const PAUSE_FACTOR = 10
@@ -34,14 +35,7 @@ export function kernelSampler(lab: RunningLab, hiddenPort: number): () => Timeli
       return host.reports.take(samples, hostNowUs())
     } catch (error) {
       if (!existsSync(path) || ++host.failures !== FAILURES_REPORTED) return []
-      return [
-        {
-          type: 'finding',
-          us: hostNowUs(),
-          text: `${host.name}: ${(error as Error).message}`,
-          isProblem: true,
-        },
-      ]
+      return finding(`${host.name}: ${(error as Error).message}`, true)
     }
   }
   let nextUs = 0

@@ -41,8 +41,7 @@ export class KernelCounts {
     const { topology } = lab
     this.lab = lab
     for (const { node, interface: name } of topology.links.flatMap(link => endsHere(topology, link)))
-      if (nodeOf(topology, node).kind === 'linux')
-        this.interfaces.set(node, [...(this.interfaces.get(node) ?? []), name])
+      if (nodeOf(topology, node).kind === 'linux') this.interfaces.getOrInsert(node, []).push(name)
   }
 
   /** @returns the counts that have changed */

@@ -10,8 +10,8 @@ import { text } from 'node:stream/consumers'
 import { enterCommand } from '../../lab/netns/privileges.ts'
 import type { RunningLab } from '../../lab/netns/running-lab.ts'
 import type { EntrySink, TimelineEntry } from '../../node/watch/entries.ts'
-import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
+import { finding } from './feed.ts'
 
 /** Longest wait for the program's last entries, in ms. */
 const END_MS = 10_000
@@ -26,8 +26,7 @@ export async function followKernels(
   try {
     await runProbe(lab, take, signal, hasPackets)
   } catch (error) {
-    const text = `the lab's kernels cannot be watched: ${(error as Error).message}`
-    take([{ type: 'finding', us: hostNowUs(), text, isProblem: true }])
+    take(finding(`the lab's kernels cannot be watched: ${(error as Error).message}`, true))
   }
 }
 

@@ -10,6 +10,7 @@ import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { loadShim } from '../../stack/host/shim.ts'
+import { finding } from './feed.ts'
 import { HostTap } from './host-tap.ts'
 import { kernelSampler } from './kernel-connections.ts'
 import { KernelCounts } from './kernel-counts.ts'
@@ -50,8 +51,7 @@ function openTap(node: string): HostTap | StackError {
 /** Follows a host also into a new namespace, which lacks its links at first. */
 function tapHost(node: string): void {
   let tap = openTap(node)
-  if (tap instanceof StackError)
-    return write([{ type: 'finding', us: hostNowUs(), text: tap.message, isProblem: true }])
+  if (tap instanceof StackError) return write(finding(tap.message, true))
   report(PACKETS_MS, () => {
     if (tap instanceof StackError) tap = openTap(node)
     if (tap instanceof StackError) return []

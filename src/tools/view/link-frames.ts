@@ -14,7 +14,7 @@ import { orThrow } from '../../stack/host/host-error.ts'
 import { LITTLE_ENDIAN } from '../../stack/host/netlink/netlink.ts'
 import type { KernelLink } from '../../stack/host/netlink/rtnetlink.ts'
 import { widenReceiveBuffer } from '../../stack/host/packet.ts'
-import { DESC_WORDS, POLL_READABLE, type PortId, type Shim, shimHint } from '../../stack/host/shim.ts'
+import { DESC_WORDS, POLL_READABLE, type PortId, requireShimCall, type Shim } from '../../stack/host/shim.ts'
 import { devicesOf } from './kernel-counts.ts'
 
 const BUFFER_BYTES = 1024 * 1024
@@ -55,10 +55,7 @@ export class LinkFrames {
   /** @param frame - gets the first bytes of each frame @throws StackError */
   constructor(lab: RunningLab, node: string, frame: Buffer, onReadable: () => void) {
     const { shim } = lab.site
-    if ((shim as Partial<Shim>).packetReceive === undefined)
-      throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
-        hint: shimHint(),
-      })
+    requireShimCall(shim, 'packetReceive')
     const ends = linksOf(lab.topology, node)
       .filter(hasCable)
       .flatMap(link => link.ends.filter(end => end.node === node))

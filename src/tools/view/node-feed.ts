@@ -8,6 +8,7 @@ import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { refusePace } from './abilities.ts'
 import type { Feed } from './feed.ts'
+import { finding } from './feed.ts'
 import { portControls } from './port-controls.ts'
 import { followVerdict } from './verdict-follower.ts'
 import { WatchFollower } from './watch-follower.ts'
@@ -56,8 +57,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
         shouldRun: () => true,
         onConnected: () => void (isLost && show('start')),
         onLost: isOrderly => show(isOrderly ? 'stop' : 'kill'),
-        onUnreachable: ({ message }) =>
-          sink([{ type: 'finding', us: hostNowUs(), text: message, isProblem: true }]),
+        onUnreachable: ({ message }) => sink(finding(message, true)),
       })
       const pollTimer = setInterval(poll, PLUMBING_MS)
       await Promise.all([follower.run(signal), followVerdict({ verdict }, sink, signal)]).finally(() =>

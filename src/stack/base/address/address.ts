@@ -195,7 +195,11 @@ export function formatPrefix(prefix: Prefix): string {
 
 /** Compares two addresses by value. An IPv4 address differs from its IPv4-mapped IPv6 form. */
 export function sameAddress(a: IpAddress, b: IpAddress): boolean {
-  return a.family === b.family && a.words.every((word, i) => word === b.words[i])
+  return a.family === b.family && sameWords(a.words, b.words)
+}
+
+export function sameWords(a: AddressWords, b: AddressWords): boolean {
+  return a[3] === b[3] && a[2] === b[2] && a[1] === b[1] && a[0] === b[0]
 }
 
 /** A 32-bit mask with the top `bits` bits set. `bits` is clamped to the range 0 to 32. */
@@ -224,6 +228,12 @@ export function prefixContains(prefix: Prefix, address: IpAddress): boolean {
 /** Whether four words hold an IPv4 address. */
 export function isMapped(w0: number, w1: number, w2: number): boolean {
   return w0 === 0 && w1 === 0 && w2 === MAPPED_WORD
+}
+
+/** Turns a v4-mapped IPv6 address into its IPv4 address. */
+export function unmapped(address: IpAddress): IpAddress {
+  const [w0, w1, w2, w3] = address.words
+  return address.family === 6 && isMapped(w0, w1, w2) ? fromV4Word(w3) : address
 }
 
 // ---- kinds of IPv4 addresses, by their word

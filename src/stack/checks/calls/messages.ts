@@ -242,7 +242,7 @@ export function unshare(mp: Mblk): UniqueMblk | null {
 export function linkb(mp: Mblk, tail: Mblk): void {
   checkHeld(linkb, mp, true)
   checkHeld(linkb, tail)
-  if (lastBlock(mp) === lastBlock(tail)) {
+  if (message.lastBlock(mp) === message.lastBlock(tail)) {
     const text =
       'the tail is part of the message already. A block can be in a chain only once: link a dupmsg of it'
     throw misuse(linkb, mp.dblk.arena, text, 'ERR_MODULE_FAULT')
@@ -251,12 +251,6 @@ export function linkb(mp: Mblk, tail: Mblk): void {
   const keeper = mp.dblk.arena.running ?? mp.keeper
   if (!isModuleOwner(keeper)) return void acquired(mp)
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = keeper
-}
-
-function lastBlock(mp: Mblk): Mblk {
-  let last = mp
-  while (last.cont !== null) last = last.cont
-  return last
 }
 
 /** Detaches the first block, which stays the caller's. @returns the rest, or null @see unlinkb(9F) */

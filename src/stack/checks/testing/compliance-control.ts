@@ -20,20 +20,13 @@ import {
   M_SETOPTS,
   typeName,
 } from '../../streams/mblk/types.ts'
-import type { Bench, Check } from './compliance-bench.ts'
+import type { Check } from './compliance-bench.ts'
 import { bothWays, flood } from './compliance-flow.ts'
-import { flat } from './messages.ts'
+import { flat, unknownMessage } from './messages.ts'
 
 /** Message types that no module knows: one ordinary and one high-priority. */
 const UNKNOWN_ORDINARY = 0x3e
 const UNKNOWN_URGENT = 0xbe
-
-function unknownMessage(bench: Bench, type: number): Mblk {
-  const mp = allocb(bench.test.arena, 16)!
-  mp.type = type
-  for (let i = 0; i < 16; i++) mp.dblk.bytes[mp.wptr++] = 0xf0 + i
-  return mp
-}
 
 const dataCount = (first: Mblk | null): number => {
   let count = 0
@@ -44,7 +37,7 @@ const dataCount = (first: Mblk | null): number => {
 export const controlCases: Readonly<Record<string, Check>> = {
   'messages of types it does not know pass on unchanged': bothWays((bench, { from, to }, direction) => {
     for (const type of [UNKNOWN_ORDINARY, UNKNOWN_URGENT, M_CTL, M_SETOPTS, M_PROTO]) {
-      const mp = unknownMessage(bench, type)
+      const mp = unknownMessage(bench.test.arena, type)
       const sent = flat(mp).toString()
       from.send(mp)
       bench.settle()

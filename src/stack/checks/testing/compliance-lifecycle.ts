@@ -3,11 +3,11 @@
  */
 
 import { assert } from '../../base/assert.ts'
-import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
-import { HEADER_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Check } from './compliance-bench.ts'
 import { flood } from './compliance-flow.ts'
+import { exhaust } from './messages.ts'
 import { packetNumber } from './packets.ts'
 
 const PUSHES = 40
@@ -112,11 +112,7 @@ export const lifecycleCases: Readonly<Record<string, Check>> = {
     const { top, bottom } = bench
     const messages: Mblk[] = []
     for (let i = 0; i < 40; i++) messages.push(bench.message(i))
-    const hoard: Mblk[] = []
-    for (const size of [SUPER_BLOCK_BYTES, HEADER_BLOCK_BYTES]) {
-      for (let mp = allocb(bench.test.arena, size); mp !== null; mp = allocb(bench.test.arena, size))
-        hoard.push(mp)
-    }
+    const hoard = exhaust(bench.test.arena)
     for (const mp of messages) (messages.indexOf(mp) % 2 === 0 ? top : bottom).send(mp)
     bench.settle()
     for (const mp of hoard) freemsg(mp)

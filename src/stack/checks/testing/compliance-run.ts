@@ -99,8 +99,7 @@ function tracedLocation(
   check: Check,
 ): string | null {
   if (clue.block === undefined) return null
-  const locations = tracedLocations.get(info) ?? new Map<string, string | null>()
-  tracedLocations.set(info, locations)
+  const locations = tracedLocations.getOrInsert(info, new Map())
   if (!locations.has(text)) {
     const test = makeTestRuntime({ arenaOptions: { sizeBytes: ARENA_BYTES } })
     const trace = new UseTrace(test.arena)

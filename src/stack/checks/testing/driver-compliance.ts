@@ -6,7 +6,6 @@ import { makeFlush } from '../../streams/flush.ts'
 import { makeIoctl, readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkQuery, readLinkInfo } from '../../streams/link-info.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
-import { HEADER_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import {
@@ -24,6 +23,7 @@ import {
 import type { AnyDriver, AnyQueue } from '../../streams/module.ts'
 import { Stream } from '../../streams/stream.ts'
 import type { ComplianceCase } from './compliance.ts'
+import { exhaust, unknownMessage } from './messages.ts'
 import { numberedPacket } from './packets.ts'
 import { type Probe, pushProbe } from './probe.ts'
 import { makeTestRuntime, type TestRuntime } from './runtime.ts'
@@ -125,10 +125,7 @@ function refuses(make: (test: TestRuntime) => DriverUnderTest, bad: unknown): vo
 const cases: Readonly<Record<string, (bench: DriverBench) => void>> = {
   'messages of types that it does not send are answered or freed': ({ test, probe, settle }) => {
     for (const type of UNKNOWN_TYPES) {
-      const mp = allocb(test.arena, 16)!
-      mp.type = type
-      for (let i = 0; i < 16; i++) mp.dblk.bytes[mp.wptr++] = 0xf0 + i
-      probe.send(mp)
+      probe.send(unknownMessage(test.arena, type))
       settle()
       probe.discard()
     }
@@ -203,10 +200,7 @@ const cases: Readonly<Record<string, (bench: DriverBench) => void>> = {
     const messages: Mblk[] = []
     for (let i = 0; i < 20; i++) messages.push(numberedPacket(test.arena, i))
     messages.push(makeLinkQuery(test.arena)!, makeFlush(test.arena, FLUSHRW)!)
-    const hoard: Mblk[] = []
-    for (const size of [SUPER_BLOCK_BYTES, HEADER_BLOCK_BYTES]) {
-      for (let mp = allocb(test.arena, size); mp !== null; mp = allocb(test.arena, size)) hoard.push(mp)
-    }
+    const hoard = exhaust(test.arena)
     for (const mp of messages) probe.send(mp)
     settle()
     for (const mp of hoard) freemsg(mp)

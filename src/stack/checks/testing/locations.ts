@@ -77,9 +77,8 @@ export class UseTrace {
   }
 
   private record(dblk: Dblk, use: Use): void {
-    const uses = this.uses.get(dblk) ?? []
+    const uses = this.uses.getOrInsert(dblk, [])
     if (uses.push(use) > USES_MAX) uses.shift()
-    this.uses.set(dblk, uses)
   }
 }
 

@@ -1,6 +1,7 @@
 /** Messages for tests: flat bytes as a chain of any shape, and back. */
 import { allocb } from '../../streams/mblk/alloc.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
+import { HEADER_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import { type BorrowedMblk, byProgram, type UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 
@@ -40,4 +41,20 @@ export function flat(mp: BorrowedMblk): Uint8Array {
     at += bp.wptr - bp.rptr
   }
   return bytes
+}
+
+/** A message of any type, whose bytes mean nothing. */
+export function unknownMessage(arena: Arena, type: number): UniqueMblk {
+  const mp = allocb(arena, 16)!
+  mp.type = type
+  for (let i = 0; i < 16; i++) mp.dblk.bytes[mp.wptr++] = 0xf0 + i
+  return mp
+}
+
+/** Allocates every free block. */
+export function exhaust(arena: Arena): UniqueMblk[] {
+  const hoard: UniqueMblk[] = []
+  for (const size of [SUPER_BLOCK_BYTES, HEADER_BLOCK_BYTES])
+    for (let mp = allocb(arena, size); mp !== null; mp = allocb(arena, size)) hoard.push(mp)
+  return hoard
 }

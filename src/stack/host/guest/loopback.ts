@@ -11,7 +11,7 @@ import {
   NLMSG_ERROR,
   parseAttributes,
 } from '../netlink/netlink.ts'
-import { AF_INET, AF_INET6, encodeLinkQuery, RTM_NEWLINK } from '../netlink/rtnetlink.ts'
+import { AF_INET, AF_INET6, encodeLinkQuery, linkHeader, RTM_NEWLINK } from '../netlink/rtnetlink.ts'
 import { encodeClsact, encodeFilter, encodeFiltersDelete, type FilterKey } from '../redirect.ts'
 import { guestShim } from './helper.ts'
 
@@ -39,8 +39,7 @@ function diagRequest(flags: number): Uint8Array {
 /** Sets route_localnet and accept_local of the loopback. Netlink can, even where /proc/sys is read-only. */
 function encodeAcceptLocal(sequence: number): Uint8Array {
   const [IFLA_AF_SPEC, IFLA_INET_CONF, ACCEPT_LOCAL, ROUTE_LOCALNET] = [26, 1, 23, 26]
-  const writer = new NetlinkWriter(RTM_NEWLINK, NLM_F_ACK, sequence)
-  writer.fixed(IFINFO_SIZE, (view, at) => view.setInt32(at + 4, LO_INDEX, LITTLE_ENDIAN))
+  const writer = linkHeader(new NetlinkWriter(RTM_NEWLINK, NLM_F_ACK, sequence), LO_INDEX)
   const settings = (): unknown => writer.u32(ACCEPT_LOCAL, 1).u32(ROUTE_LOCALNET, 1)
   return writer
     .nested(IFLA_AF_SPEC, () => writer.nested(AF_INET, () => writer.nested(IFLA_INET_CONF, settings)))

@@ -4,16 +4,15 @@
  */
 
 import type { LinkControl } from '../netlink/links.ts'
-import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK } from '../netlink/netlink.ts'
-import { AF_INET6, RTM_NEWLINK } from '../netlink/rtnetlink.ts'
+import { NetlinkWriter, NLM_F_ACK } from '../netlink/netlink.ts'
+import { AF_INET6, linkHeader, RTM_NEWLINK } from '../netlink/rtnetlink.ts'
 
 /** guest-holder.c makes the device. */
 const DEVICE = 'unused0'
 
 function encodeNoAutomaticAddress(sequence: number, index: number): Uint8Array {
-  const [IFINFO_SIZE, IFLA_AF_SPEC, IFLA_INET6_ADDR_GEN_MODE, NONE] = [16, 26, 8, 1]
-  const writer = new NetlinkWriter(RTM_NEWLINK, NLM_F_ACK, sequence)
-  writer.fixed(IFINFO_SIZE, (view, at) => view.setInt32(at + 4, index, LITTLE_ENDIAN))
+  const [IFLA_AF_SPEC, IFLA_INET6_ADDR_GEN_MODE, NONE] = [26, 8, 1]
+  const writer = linkHeader(new NetlinkWriter(RTM_NEWLINK, NLM_F_ACK, sequence), index)
   const mode = (): unknown => writer.u8(IFLA_INET6_ADDR_GEN_MODE, NONE)
   return writer.nested(IFLA_AF_SPEC, () => writer.nested(AF_INET6, mode)).finish()
 }

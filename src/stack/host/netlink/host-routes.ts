@@ -14,17 +14,13 @@ export interface HostRoute {
 const UNRELAYED = /^(127\.|::1\/|fe80:|ff..:|2(2[4-9]|3\d)\.)/
 
 export function hostRoutes(): HostRoute[] {
-  const links = new LinkControl(loadShim())
-  try {
-    const linkMtus = new Map(links.list().map(({ name, mtu }) => [name, mtu]))
-    const mtus = new Map<string, number>()
-    for (const { to, type, device, mtu } of links.routes()) {
-      if ((type ?? 'local') !== 'local' || UNRELAYED.test(to)) continue
-      const own = mtu ?? linkMtus.get(type === 'local' ? 'lo' : device!) ?? Number.POSITIVE_INFINITY
-      mtus.set(to, Math.min(own, mtus.get(to) ?? own))
-    }
-    return Array.from(mtus, ([to, mtu]) => ({ to, mtu }))
-  } finally {
-    links.close()
+  using links = new LinkControl(loadShim())
+  const linkMtus = new Map(links.list().map(({ name, mtu }) => [name, mtu]))
+  const mtus = new Map<string, number>()
+  for (const { to, type, device, mtu } of links.routes()) {
+    if ((type ?? 'local') !== 'local' || UNRELAYED.test(to)) continue
+    const own = mtu ?? linkMtus.get(type === 'local' ? 'lo' : device!) ?? Number.POSITIVE_INFINITY
+    mtus.set(to, Math.min(own, mtus.get(to) ?? own))
   }
+  return Array.from(mtus, ([to, mtu]) => ({ to, mtu }))
 }

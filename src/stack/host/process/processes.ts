@@ -79,12 +79,7 @@ export const processIds = (): number[] => numbersIn('/proc')
 
 /** Children of a process, their children and so on. Parents come first. */
 export function descendantsOf(root: number): number[] {
-  const children = new Map<number, number[]>()
-  for (const pid of processIds()) {
-    const parent = Number(statFields(pid)?.[1])
-    if (!children.has(parent)) children.set(parent, [])
-    children.get(parent)!.push(pid)
-  }
+  const children = Map.groupBy(processIds(), pid => Number(statFields(pid)?.[1]))
   const found = new Set([root])
   for (const pid of found) for (const child of children.get(pid) ?? []) found.add(child)
   return [...found].slice(1)

@@ -1,5 +1,5 @@
 /** Joins the multicast groups that the kernel above reports with IGMP and MLD. The node's links make their own reports. */
-import { type AddressWords, isMulticast, MAPPED_WORD } from '../../base/address/address.ts'
+import { type AddressWords, isMulticast, MAPPED_WORD, sameWords } from '../../base/address/address.ts'
 import { i32, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
@@ -9,7 +9,6 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'
 import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
-import { isSame } from '../ip/addresses/groups.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { atFront } from '../ip/front.ts'
 import type { Ip } from '../ip/ip.ts'
@@ -39,7 +38,7 @@ function sourcesAfter(before: Sources, type: number, listed: readonly AddressWor
   if (type === record.MODE_IS_EXCLUDE || type === record.CHANGE_TO_EXCLUDE) return null
   if (type === record.CHANGE_TO_INCLUDE) return listed
   if (before === null) return type === record.MODE_IS_INCLUDE ? listed : null
-  const others = before.filter(one => !listed.some(other => isSame(one, other)))
+  const others = before.filter(one => !listed.some(other => sameWords(one, other)))
   return type === record.BLOCK_OLD_SOURCES ? others : [...others, ...listed]
 }
 

@@ -1,5 +1,6 @@
 /** One running version of a protocol without connections: its port, and all that must end with it. */
 import { fold, sumBytes } from '../../base/checksum.ts'
+import { countByName } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { isBytes, locationIn, withLocation } from '../../base/user-code.ts'
 import { IPPROTO_UDP } from '../../base/wire.ts'
@@ -29,8 +30,6 @@ import type {
   ProtocolPort,
 } from './types.ts'
 
-/** Most counters of one protocol. Names that come from packets would otherwise fill the memory. */
-const COUNTERS_MAX = 64
 /** A node opens its links after its protocols. A link that takes longer than this is probably misspelt. */
 const LINK_WAIT_MS = 10_000
 const NEED_A_LINK = ['ERR_NOT_FOUND', 'ERR_NETWORK_UNREACHABLE', 'ERR_ADDR_NOT_AVAILABLE']
@@ -210,11 +209,8 @@ export class DatagramVersion {
   }
 
   private count(call: Call, name: string): void {
-    const counters: Record<string, number> = this.carrier.counters
     if (typeof name !== 'string') throw misuse(call, null, `the name must be text, not ${shown(name)}`)
-    if (Object.hasOwn(counters, name)) counters[name]!++
-    else if (Object.keys(counters).length < COUNTERS_MAX) counters[name] = 1
-    else counters['other'] = (counters['other'] ?? 0) + 1
+    countByName(this.carrier.counters, name)
   }
 
   private warnOfLinks(): void {

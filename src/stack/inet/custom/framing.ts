@@ -1,6 +1,5 @@
 /** The packets of a user's transport: two ports, the protocol's header, and the payload. */
 import { putU16 } from '../../base/bytes.ts'
-import { fold } from '../../base/checksum.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
 import { shown } from '../../checks/calls/misuse.ts'
 import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
@@ -14,7 +13,7 @@ import {
 } from '../../streams/mblk/mblk.ts'
 import { adjmsg, messageBytes } from '../../streams/mblk/message.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
-import { tcpPseudoHeaderSum } from '../wire/tcp.ts'
+import { pseudoHeaderSum } from '../wire/udp.ts'
 import type { WordPath } from './carrier.ts'
 import { LentHeader } from './lent-header.ts'
 import type { TransportDefinition } from './types.ts'
@@ -124,8 +123,6 @@ export class TransportFraming {
   private sum({ words }: WordPath, packet: Mblk, size: number): number {
     const { over, pseudoHeader } = this.definition
     if (pseudoHeader !== true || !('ip' in over)) return sumMessage(packet, 0, size)
-    // Pseudo-headers differ only in the protocol's number.
-    const pseudo = fold(tcpPseudoHeaderSum(words, 0, size) + (IPPROTO_TCP ^ 0xffff) + over.ip)
-    return sumMessage(packet, 0, size, pseudo)
+    return sumMessage(packet, 0, size, pseudoHeaderSum(words, 0, size, over.ip))
   }
 }

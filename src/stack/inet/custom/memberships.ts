@@ -1,12 +1,11 @@
 /** The multicast groups of a protocol. Links are named, so a membership waits for its link, and outlasts it. */
-import { type AddressWords, isMulticast } from '../../base/address/address.ts'
+import { type AddressWords, isMulticast, sameWords } from '../../base/address/address.ts'
 import { hasZone } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
 import { addressArgument } from '../../transport/arguments.ts'
 import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
 import { INTERFACE, LOCAL } from '../../transport/unitdata.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
-import { isSame } from '../ip/addresses/groups.ts'
 import type { Ip } from '../ip/ip.ts'
 
 /** Most groups of one protocol. A group counts once for each link. */
@@ -81,6 +80,6 @@ export class Memberships {
   }
 
   private indexOf(group: AddressWords, linkName: string): number {
-    return this.all.findIndex(each => each.linkName === linkName && isSame(each.group, group))
+    return this.all.findIndex(each => each.linkName === linkName && sameWords(each.group, group))
   }
 }

@@ -4,7 +4,13 @@
  *
  * A dead router is probed once a minute, and whenever it sends a packet. If all are dead, they are tried in rotation.
  */
-import { type AddressWords, formatAddress, fromWords, isMapped } from '../../base/address/address.ts'
+import {
+  type AddressWords,
+  formatAddress,
+  fromWords,
+  isMapped,
+  sameWords,
+} from '../../base/address/address.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { Neighbours } from './neighbours.ts'
@@ -58,7 +64,7 @@ export class DeadGateways {
     const { routes } = this.ether.ip
     const isUsed = (each: AddressWords): boolean => routes.usesGateway(link, routes.gateways.find(each))
     this.irreplaceable = this.irreplaceable.filter(isUsed)
-    if (!isUsed(address) || this.irreplaceable.some(each => isSame(each, address))) return
+    if (!isUsed(address) || this.irreplaceable.some(each => sameWords(each, address))) return
     this.irreplaceable.push(address)
     this.report('warn', 'ether.router-dead', address, 'does not answer, and no other route can replace it')
   }
@@ -67,7 +73,7 @@ export class DeadGateways {
    * Probes a dead gateway that has sent something. Only an answer to a probe proves that it receives our packets too.
    */
   noteReachable(address: AddressWords, now: number): void {
-    const gateway = this.dead.find(each => isSame(each.address, address))
+    const gateway = this.dead.find(each => sameWords(each.address, address))
     if (gateway === undefined) return
     gateway.probeAt = now
     this.ether.schedule(now)
@@ -82,8 +88,8 @@ export class DeadGateways {
     const { ip, link } = this.ether
     const others = this.without(address)
     const wasDead = others.length < this.dead.length
-    if (link === null || !(wasDead || this.irreplaceable.some(each => isSame(each, address)))) return
-    this.irreplaceable = this.irreplaceable.filter(each => !isSame(each, address))
+    if (link === null || !(wasDead || this.irreplaceable.some(each => sameWords(each, address)))) return
+    this.irreplaceable = this.irreplaceable.filter(each => !sameWords(each, address))
     if (wasDead) {
       this.dead = others
       ip.routes.markAlive(link, ip.routes.gateways.find(address))
@@ -107,7 +113,7 @@ export class DeadGateways {
   }
 
   private without(address: AddressWords): DeadGateway[] {
-    return this.dead.filter(each => !isSame(each.address, address))
+    return this.dead.filter(each => !sameWords(each.address, address))
   }
 
   private report(level: 'info' | 'warn', name: string, address: AddressWords, what: string): void {
@@ -116,5 +122,3 @@ export class DeadGateways {
     ip.runtime.event(level, name, `${link?.name}: the router ${text} ${what}`)
   }
 }
-
-const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])

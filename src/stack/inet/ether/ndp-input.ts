@@ -1,5 +1,6 @@
 /** Neighbour solicitations and advertisements from the link: RFC 4861 §7.1 and §7.2, RFC 4862 §5.4. */
 import type { AddressWords } from '../../base/address/address.ts'
+import { sameWords } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { i32, u16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
@@ -124,8 +125,6 @@ const destinationOf = ({ bytes, rptr }: Mblk): AddressWords => [
   ipv6DestinationWord(bytes, rptr, 3),
 ]
 
-const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
-
 /** Whether an IPv6 packet is for one of this link's addresses. @param mp - borrowed; the header contiguous */
 export const isToOwnAddress = ({ claims }: Ether, mp: Mblk): boolean =>
   claims.find(...destinationOf(mp)) !== null
@@ -139,13 +138,14 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
   const isProbe = (source[0] | source[1] | source[2] | source[3]) === 0
   const target = targetOf(mp)
   const to = destinationOf(mp)
-  const toSolicitedNode = isSame(to, solicitedNode(target))
+  const toSolicitedNode = sameWords(to, solicitedNode(target))
   if (macAt < 0 || source[0] >>> 24 === 0xff || (isProbe && (macAt > 0 || !toSolicitedNode))) {
     ether.counters['ndp-malformed']++
     return
   }
   ether.counters['ndp-solicitations-in']++
-  const isForUs = toSolicitedNode || isSame(to, target) || isSame(to, ALL_NODES) || isToOwnAddress(ether, mp)
+  const isForUs =
+    toSolicitedNode || sameWords(to, target) || sameWords(to, ALL_NODES) || isToOwnAddress(ether, mp)
   if (!isForUs) return
   const claim = ether.claims.find(...target)
   const isRouter = ether.ip.forwarding

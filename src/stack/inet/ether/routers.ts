@@ -10,7 +10,13 @@
  * The node asks for routers until one answers, at intervals from 4 s to an hour (RFC 7559). An advertised MTU or hop
  * limit applies only to IPv6, and `limits.ttl` takes precedence.
  */
-import { type AddressWords, isLinkLocalV6, isMulticastV6, maskWord } from '../../base/address/address.ts'
+import {
+  type AddressWords,
+  isLinkLocalV6,
+  isMulticastV6,
+  maskWord,
+  sameWords,
+} from '../../base/address/address.ts'
 import { backoff } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
 import { IPV6_MTU_MIN } from '../../base/wire.ts'
@@ -152,7 +158,7 @@ export class Routers {
 
   /** Removes the routes of a router that no longer forwards. */
   resigned(router: AddressWords, now: number): void {
-    if (this.drop(each => 'router' in each && isSame(each.router, router))) this.revise(now)
+    if (this.drop(each => 'router' in each && sameWords(each.router, router))) this.revise(now)
   }
 
   /** Confirms all that was learned on a network, if this advertisement shows that the link is on it again. */
@@ -161,8 +167,8 @@ export class Routers {
     // Routers of different networks may share both addresses, so these count only where there is no prefix.
     const isRepeated = (each: RouterStatement): boolean =>
       'router' in each
-        ? prefixes.length === 0 && each.mac === mac && isSame(each.router, router)
-        : 'words' in each && prefixes.some(({ words }) => isSame(words, each.words))
+        ? prefixes.length === 0 && each.mac === mac && sameWords(each.router, router)
+        : 'words' in each && prefixes.some(({ words }) => sameWords(words, each.words))
     const recognized = new Set(all.filter(isRepeated).map(each => each.attachment))
     for (const each of all) if (recognized.has(each.attachment)) each.attachment = this.attachment
   }
@@ -177,7 +183,7 @@ export class Routers {
     // RFC 4862 §5.5.3 e: a forged advertisement must not end an address within two hours.
     const least = Math.min(TWO_HOURS, (before?.until ?? now) - now)
     const others = before?.kind === 'address' ? before.routers : []
-    const routers = others.some(each => isSame(each, router))
+    const routers = others.some(each => sameWords(each, router))
       ? others
       : [...others, router].slice(-ROUTERS_MAX)
     const preferredUntil = now + preferredSeconds * SECOND
@@ -230,8 +236,6 @@ export class Routers {
     return at < Infinity ? at : -1
   }
 }
-
-const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
 
 const isUsable = ({ words, length }: AdvertisedPrefix | AdvertisedRoute): boolean =>
   !isLinkLocalV6(words[0]) && !isMulticastV6(words[0]) && length <= 128

@@ -215,11 +215,10 @@ class FlowCheck {
         : [this.tcp, this.own].map(known => outcomesOf(table, rule, known))
       return { table, chain, via, rule, tcp, own, isAlike: JSON.stringify(tcp) === JSON.stringify(own) }
     }
-    const chains = this.chains.get(via) ?? new Map<FilterChain, ReadRule[]>()
-    this.chains.set(via, chains)
-    if (!chains.has(chain))
-      chains.set(chain, joinTwins(chain.rules.map(read).filter(one => one.tcp.length + one.own.length > 0)))
-    return chains.get(chain)!
+    const chains = this.chains.getOrInsertComputed(via, () => new Map())
+    return chains.getOrInsertComputed(chain, () =>
+      joinTwins(chain.rules.map(read).filter(one => one.tcp.length + one.own.length > 0)),
+    )
   }
 
   /** @param before - the way to this chain, unless it is a base chain */

@@ -109,10 +109,8 @@ function walk(
   traffic: Pick<Traffic, 'marks'> & { readonly known: KnownFields; report(rule: FilterRule): void },
   walked: Map<string, boolean>,
 ): boolean {
-  const enter = (name: string): boolean => {
-    if (!walked.has(name)) walked.set(name, walk(table, table.chains.get(name)!, traffic, walked))
-    return walked.get(name)!
-  }
+  const enter = (name: string): boolean =>
+    walked.getOrInsertComputed(name, () => walk(table, table.chains.get(name)!, traffic, walked))
   let mayHaveLeft = false
   for (const rule of chain.rules) {
     const { statements } = rule

@@ -1,6 +1,7 @@
 /** Socket names (address and port) of connections and listeners. */
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
-import { ACCEPT_ANY, ACCEPT_NONE, type Listener } from './open/listener.ts'
+import { ACCEPT_ANY, ACCEPT_NONE } from '../../transport/reuse-port.ts'
+import type { Listener } from './open/listener.ts'
 import type { Tcb } from './tcb.ts'
 
 export function localName(tcb: Tcb): SocketName {

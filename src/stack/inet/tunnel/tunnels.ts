@@ -54,8 +54,7 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
       throw new StackError('ERR_NOT_SUPPORTED', 'a tunnel needs "processors: 1"')
     const local = given.local ?? sourceOfLink(user.stream, given.remote)
     const settings = { ...given, remote: withZone(ip, given.remote), local: local && withZone(ip, local) }
-    const claim = claims.get(claimText(settings)) ?? new SharedClaim(ip, settings)
-    claims.set(claimText(settings), claim)
+    const claim = claims.getOrInsertComputed(claimText(settings), () => new SharedClaim(ip, settings))
     claim.check(settings)
     const path = new TunnelPath(this, ++this.lastNumber, settings, user)
     claim.add(settings, path)

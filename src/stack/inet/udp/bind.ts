@@ -15,9 +15,10 @@ import { IPPROTO_UDP } from '../../base/wire.ts'
 import { chooseEphemeral } from '../../transport/ephemeral-ports.ts'
 import { type PortBinding, takeFromKernel } from '../../transport/kernel-ports.ts'
 import { isInShare } from '../../transport/port-share.ts'
+import { ACCEPT_NONE } from '../../transport/reuse-port.ts'
 import { claim, claimEphemeral, kernelPortsOf, unclaim } from './claims.ts'
 import { ENDPOINTS_MAX } from './demux.ts'
-import { ACCEPT_NONE, type UdpState } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 
 /** The wildcard address of an endpoint's family. */

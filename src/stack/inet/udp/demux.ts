@@ -3,9 +3,9 @@
  * Linux, ties go to IPv4-only before dual-stack, then to the most recently bound. Endpoints with `reusePort` share
  * their senders. Lookups do not allocate.
  */
-import { chooseSharer, flowHash } from '../../transport/reuse-port.ts'
+import { ACCEPT_EXACT, ACCEPT_NONE, chooseSharer, flowHash, inTheWay } from '../../transport/reuse-port.ts'
 import { FAMILY, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
-import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import { isWanted } from './group-match.ts'
 
 /** Maximum endpoints per stack. */
@@ -216,22 +216,6 @@ function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): numbe
   if (accept === ACCEPT_NONE) return 0
   if (accept === ACCEPT_EXACT && !e.isLocal(words, at)) return 0
   return (accept === ACCEPT_EXACT ? 4 : 0) + (v4 && e.family === 4 ? 2 : 1)
-}
-
-/**
- * Whether two endpoints conflict on a port: their families and addresses overlap, and they have neither
- * `reuseAddress` nor `reusePort` in common.
- */
-function inTheWay(a: UdpState, b: UdpState): boolean {
-  if (a === b || (a.reuseAddress && b.reuseAddress) || (a.reusePort && b.reusePort)) return false
-  const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
-  if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
-  const both6 = a.accept6 !== ACCEPT_NONE && b.accept6 !== ACCEPT_NONE
-  return both6 && (a.accept6 === ACCEPT_ANY || b.accept6 === ACCEPT_ANY || sameLocal(a, b))
-}
-
-function sameLocal(a: UdpState, b: UdpState): boolean {
-  return a.local0 === b.local0 && a.local1 === b.local1 && a.local2 === b.local2 && a.local3 === b.local3
 }
 
 /** Removes `e` from a list and returns the new head. */

@@ -8,12 +8,8 @@ import { HEAD_HIWAT } from '../../streams/stream-head.ts'
 import type { DatagramEnd, EndpointNames } from '../../transport/datagram-end.ts'
 import type { GroupMember } from '../../transport/groups.ts'
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
+import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE } from '../../transport/reuse-port.ts'
 import { LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
-
-/** Which local addresses of a family an endpoint accepts: none, any, or only its own. */
-export const ACCEPT_NONE = 0
-export const ACCEPT_ANY = 1
-export const ACCEPT_EXACT = 2
 
 const ENDPOINT_COUNTERS = declareCounters({
   'in-datagrams': TALLY,

@@ -1,7 +1,7 @@
 /**
  * The groups of an endpoint: `udp.join` and `udp.leave`. Refusals and their errors are as on Linux (ip(7), RFC 3678).
  */
-import { type AddressWords, type IpAddress, isMulticast } from '../../base/address/address.ts'
+import { type AddressWords, type IpAddress, isMulticast, sameWords } from '../../base/address/address.ts'
 import { hasZone } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
 import { addressArgument, type Fields } from '../../transport/arguments.ts'
@@ -15,8 +15,6 @@ export const MEMBERSHIPS_MAX = 64
 export const SOURCES_MAX = 64
 /** The same limits for IPv4 on Linux: `igmp_max_memberships` and `igmp_max_msf`. */
 const LINUX_LIMITS = [20, 10] as const
-
-const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
 
 /** The checked arguments of a request. */
 interface Asked {
@@ -62,7 +60,7 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
   const words = wordsOf(group)
   const [groupsMax, sourcesMax] =
     udp.isAsLinux && group.family === 4 ? LINUX_LIMITS : [MEMBERSHIPS_MAX, SOURCES_MAX]
-  const member = e.groups.find(each => each.link === link && isSame(each.group, words))
+  const member = e.groups.find(each => each.link === link && sameWords(each.group, words))
   if (member === undefined) {
     if (e.groups.length >= groupsMax)
       throw new StackError('ERR_NO_BUFFERS', `join: the endpoint is in ${groupsMax} groups already`)
@@ -73,7 +71,7 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
   }
   if (source === null) throw new StackError('ERR_ADDR_IN_USE', 'join: the endpoint is in the group already')
   const sources = member.sources ?? []
-  if (sources.some(each => isSame(each, source)))
+  if (sources.some(each => sameWords(each, source)))
     throw new StackError('ERR_ADDR_NOT_AVAILABLE', 'join: the endpoint has that source already')
   if (sources.length >= sourcesMax)
     throw new StackError(
@@ -93,13 +91,13 @@ export function leave(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'leave', argument)
   const words = wordsOf(group)
   const link = at === undefined && words[1] === group.words[1] ? 0 : linkOrNone(groups, group, at)
-  const member = e.groups.find(each => (link === 0 || each.link === link) && isSame(each.group, words))
+  const member = e.groups.find(each => (link === 0 || each.link === link) && sameWords(each.group, words))
   if (member === undefined)
     throw new StackError(
       source === null ? 'ERR_ADDR_NOT_AVAILABLE' : 'ERR_BAD_ARGUMENT',
       'leave: the endpoint is not in the group',
     )
-  const rest = source === null ? [] : member.sources?.filter(each => !isSame(each, source))
+  const rest = source === null ? [] : member.sources?.filter(each => !sameWords(each, source))
   if (rest === undefined || (source !== null && rest.length === member.sources?.length))
     throw new StackError('ERR_ADDR_NOT_AVAILABLE', 'leave: the endpoint has no such source')
   if (rest.length > 0) {

@@ -26,6 +26,7 @@ import {
   ERROR_NO_BUFFERS,
   ERROR_TOO_BIG,
 } from '../../transport/path-errors.ts'
+import { ACCEPT_EXACT, ACCEPT_NONE } from '../../transport/reuse-port.ts'
 import {
   allocUnitdata,
   ERROR_CODE,
@@ -58,7 +59,7 @@ import {
 import { emitUdp } from '../wire/udp.ts'
 import { bindEphemeral } from './bind.ts'
 import type { UdpCounter } from './counters.ts'
-import { ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
+import type { UdpState } from './endpoint.ts'
 import { isToGroup } from './group-match.ts'
 import type { Udp } from './state.ts'
 import { SEGMENTS_OUT_MAX } from './super-datagram.ts'

@@ -6,6 +6,7 @@ import {
   CWR,
   ECE,
   FIN,
+  IPPROTO_TCP,
   PSH,
   RST,
   SYN,
@@ -16,7 +17,8 @@ import {
   URG,
 } from '../../base/wire.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
-import { emitTcp, TCP_HEADER_MAX, tcpHeaderBytes, tcpPseudoHeaderSum, URGENT, WINDOW } from './tcp.ts'
+import { emitTcp, TCP_HEADER_MAX, tcpHeaderBytes, URGENT, WINDOW } from './tcp.ts'
+import { pseudoHeaderSum } from './udp.ts'
 
 const u16 = fc.integer({ min: 0, max: 0xffff })
 const byte = fc.integer({ min: 0, max: 0xff })
@@ -100,7 +102,9 @@ describe('inet/wire/tcp', () => {
         const written = fields.flatMap(word =>
           [word >>> 24, word >>> 16, word >>> 8, word].map(b => b & 0xff),
         )
-        expect(addSum(0, tcpPseudoHeaderSum(block, 0, length))).toBe(sumBytes(written, 0, written.length))
+        expect(addSum(0, pseudoHeaderSum(block, 0, length, IPPROTO_TCP))).toBe(
+          sumBytes(written, 0, written.length),
+        )
       }),
     )
   })

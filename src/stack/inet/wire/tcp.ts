@@ -1,16 +1,8 @@
 /** Offsets, validation and writing of the TCP header (RFC 9293 §3.1). Options are handled in `tcp/options.ts`. */
 
-import { zoneSum } from '../../base/address/zone.ts'
 import { viewOf } from '../../base/bytes.ts'
-import { fold, type ReadonlyBytes } from '../../base/checksum.ts'
-import {
-  IPPROTO_TCP,
-  TCP_CSUM_OFFSET,
-  TCP_DATA_OFFSET,
-  TCP_HEADER_SIZE,
-  TCP_SEQUENCE,
-} from '../../base/wire.ts'
-import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
+import type { ReadonlyBytes } from '../../base/checksum.ts'
+import { TCP_CSUM_OFFSET, TCP_DATA_OFFSET, TCP_HEADER_SIZE, TCP_SEQUENCE } from '../../base/wire.ts'
 
 /** Maximum header size in bytes, for a data offset of 15. */
 export const TCP_HEADER_MAX = 60
@@ -61,20 +53,4 @@ export function emitTcp(
   view.setInt32(at + ACKNOWLEDGMENT, acknowledgment)
   view.setInt32(at + TCP_DATA_OFFSET, (headerBytes << 26) | ((control & 0xff) << 16) | (window & 0xffff))
   view.setInt32(at + TCP_CSUM_OFFSET, 0)
-}
-
-/**
- * The sum of the pseudo-header (RFC 9293 §3.1) for the addresses in a control block.
- * @param at - index of the control block's first word
- * @param length - bytes of header and data
- */
-export function tcpPseudoHeaderSum(words: Int32Array, at: number, length: number): number {
-  let sum = IPPROTO_TCP + (length >>> 16) + (length & 0xffff)
-  const first = words[at + FAMILY] === 4 ? 3 : 0
-  for (let i = first; i < 4; i++) {
-    const remote = words[at + REMOTE + i]!
-    const local = words[at + LOCAL + i]!
-    sum += (remote >>> 16) + (remote & 0xffff) + (local >>> 16) + (local & 0xffff)
-  }
-  return fold(sum - zoneSum(words, at + REMOTE, at + LOCAL))
 }

@@ -67,8 +67,8 @@ export function emitUdp(
 }
 
 /**
- * The folded sum of the pseudo-header (RFC 768, RFC 8200 §8.1) for the addresses of a control block. It is the same in
- * both directions.
+ * The folded sum of the pseudo-header (RFC 768, RFC 9293 §3.1, RFC 8200 §8.1) for the addresses of a control block.
+ * It is the same in both directions.
  * @param words - the arena's words
  * @param at - index of the control block's first word
  * @param length - bytes of header and data

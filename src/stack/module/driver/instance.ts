@@ -1,6 +1,7 @@
 /** One open instance of a defined driver: its link's state, its flow control, and the calls that the user makes. */
 
 import { declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
+import { countByName } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
@@ -34,8 +35,6 @@ const COUNTERS = declareCounters({
   'tx-bytes': TALLY,
 })
 
-/** Most counters of one instance. Names that come from packets would otherwise fill the memory. */
-const COUNTERS_MAX = 64
 const TIMERS_MAX = 64
 /** An Ethernet header with two VLAN tags. */
 const FRAME_BYTES = ETHERNET_HEADER_SIZE + 8
@@ -237,11 +236,8 @@ export class DriverInstance implements DriverLink {
   }
 
   count(name: string): void {
-    const { counters } = this
     if (typeof name !== 'string') throw misuse(this.count, null, `the name must be text, not ${shown(name)}`)
-    if (Object.hasOwn(counters, name)) counters[name]!++
-    else if (Object.keys(counters).length < COUNTERS_MAX) counters[name] = 1
-    else counters['other'] = (counters['other'] ?? 0) + 1
+    countByName(this.counters, name)
   }
 
   setCarrier(hasCarrier: boolean): void {

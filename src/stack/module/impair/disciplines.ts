@@ -17,8 +17,7 @@ export type OwnQueues = ReadonlyMap<string, AnyDiscipline>
 const tables = new WeakMap<Runtime, Map<string, AnyDiscipline>>()
 
 export function ownQueuesOf(runtime: Runtime): Map<string, AnyDiscipline> {
-  if (!tables.has(runtime)) tables.set(runtime, new Map())
-  return tables.get(runtime)!
+  return tables.getOrInsertComputed(runtime, () => new Map())
 }
 
 /** @returns a frozen copy, marked as a queue. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */

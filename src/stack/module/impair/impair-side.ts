@@ -6,7 +6,7 @@
 
 import { ASKED, declareCounters, NO_MEMORY, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
-import { Prng, type Random } from '../../base/prng.ts'
+import type { Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { earlier, type Instant, instant } from '../../base/time.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
@@ -162,10 +162,6 @@ export class ImpairSide {
   /** Shares `limit` with all that get the same number, since they are parts of one sender's queue. */
   shareLimit(fill: SharedNumber): void {
     this.rate.shareLimit(fill)
-  }
-
-  reseed(seed: number): void {
-    this.drawFrom(new Prng(seed))
   }
 
   drawFrom(random: Random): void {

@@ -201,7 +201,7 @@ export class DatagramSocket extends NodeSocket {
   override connectSync(port: number, address?: string): void {
     const handle = this.#handle
     const checked = Number(port)
-    if (!isPort(checked)) throw badPortError(port, false)
+    if (!isPort(checked)) throw badPortError(port)
     if (this.#state.connectState !== NOT_BEGUN) throw usageError('ERR_SOCKET_DGRAM_IS_CONNECTED')
     const to = checkNumericAddress('address', address, 'connectSync')
     if (this.#state.bindState !== DONE) this.bindSync()

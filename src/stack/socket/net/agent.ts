@@ -54,11 +54,7 @@ function connectOn(host: SocketHost, create: Connect, agent: unknown, given: rea
 /** Caches one class per stack, so that a change to its prototype applies to all of that stack's agents, as in Node. */
 function forEachStack<Class>(make: (host: SocketHost) => Class): (host: SocketHost) => Class {
   const made = new WeakMap<SocketHost, Class>()
-  return host => {
-    const Known = made.get(host) ?? make(host)
-    made.set(host, Known)
-    return Known
-  }
+  return host => made.getOrInsertComputed(host, make)
 }
 
 /**

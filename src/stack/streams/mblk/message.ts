@@ -177,3 +177,16 @@ function prependBlock(mp: Mblk, size: number): UniqueMblk | null {
   head.csumStart += size
   return head
 }
+
+export function lastBlock(mp: Mblk): Mblk {
+  let last = mp
+  while (last.cont !== null) last = last.cont
+  return last
+}
+
+/** Memory that a message pins: all of each block, however little of it is used. */
+export function pinnedBytes(mp: BorrowedMblk): number {
+  let pinned = 0
+  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) pinned += bp.dblk.lim - bp.dblk.base
+  return pinned
+}

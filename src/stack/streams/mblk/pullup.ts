@@ -8,7 +8,7 @@ import { allocb, copyHead, dupmsg, freeb, freemsg } from './alloc.ts'
 import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from './arena.ts'
 import { type CopyPlace, copyBytes, type PortCopyPlace } from './copy.ts'
 import type { BorrowedMblk, Mblk, UniqueMblk } from './mblk.ts'
-import { adjmsg, messageBytes } from './message.ts'
+import { adjmsg, lastBlock, messageBytes } from './message.ts'
 
 /**
  * Makes the first `size` bytes of a message contiguous.
@@ -182,12 +182,6 @@ export function copymsg(
     tail = tail.cont
   }
   return head
-}
-
-function lastBlock(mp: Mblk): Mblk {
-  let last = mp
-  while (last.cont !== null) last = last.cont
-  return last
 }
 
 /**

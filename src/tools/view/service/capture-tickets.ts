@@ -1,5 +1,6 @@
 /** Overwrites tickets in a capture that a page sends. Its reader may have no right to the pages that they open. */
 import { hideTickets } from '../../../node/watch/hide-tickets.ts'
+import { ETHERNET_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import {
   LINKTYPE_ETHERNET,
   PACKET_HEADER_BYTES,
@@ -11,7 +12,6 @@ import {
 const SIZE_AT = 4
 const BODY_AT = 8
 const CAPTURED_AT = 20
-const ETHER_BYTES = 14
 
 /** @param chunks - a pcapng file of Putnext, cut anywhere @returns its whole blocks */
 export async function* withoutTickets(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -24,7 +24,7 @@ export async function* withoutTickets(chunks: AsyncIterable<Uint8Array>): AsyncG
     while (rest.length > BODY_AT && rest.length >= rest.readUInt32LE(SIZE_AT)) {
       const type = rest.readUInt32LE(0)
       if (type === PCAPNG_INTERFACE)
-        ipAt.push(rest.readUInt16LE(BODY_AT) === LINKTYPE_ETHERNET ? ETHER_BYTES : 0)
+        ipAt.push(rest.readUInt16LE(BODY_AT) === LINKTYPE_ETHERNET ? ETHERNET_HEADER_SIZE : 0)
       if (type === PCAPNG_PACKET) {
         const end = PACKET_HEADER_BYTES + rest.readUInt32LE(CAPTURED_AT)
         hideTickets(rest.subarray(PACKET_HEADER_BYTES, end), ipAt[rest.readUInt32LE(BODY_AT)])

@@ -2,8 +2,9 @@
 
 import { fromWords, type IpAddress } from '../../../../src/stack/base/address/address.ts'
 import { fold, sumBytes } from '../../../../src/stack/base/checksum.ts'
+import { IPPROTO_TCP } from '../../../../src/stack/base/wire.ts'
 import { flat } from '../../../../src/stack/checks/testing/messages.ts'
-import { tcpPseudoHeaderSum } from '../../../../src/stack/inet/wire/tcp.ts'
+import { pseudoHeaderSum } from '../../../../src/stack/inet/wire/udp.ts'
 import { allocb } from '../../../../src/stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../../src/stack/streams/mblk/arena.ts'
 import {
@@ -133,7 +134,9 @@ export function segmentIndication(arena: Arena, bytes: Uint8Array, delivery: Del
   const at = mp.rptr >> 2
   arena.words[at + TRAFFIC_CLASS] = delivery.ecn ?? 0
   if (delivery.checksum === true) {
-    const sum = fold(tcpPseudoHeaderSum(arena.words, at, bytes.length) + sumBytes(bytes, 0, bytes.length))
+    const sum = fold(
+      pseudoHeaderSum(arena.words, at, bytes.length, IPPROTO_TCP) + sumBytes(bytes, 0, bytes.length),
+    )
     const checksum = ~sum & 0xffff
     let offset = 16
     let bp: Mblk = payload

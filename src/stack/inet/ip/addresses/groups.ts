@@ -3,6 +3,7 @@
  * RFC 3376 §3.2).
  */
 import type { AddressWords } from '../../../base/address/address.ts'
+import { sameWords } from '../../../base/address/address.ts'
 import { StackError } from '../../../base/errors.ts'
 import type { GroupMember } from '../../../transport/groups.ts'
 
@@ -39,7 +40,7 @@ export class GroupTable {
   }
 
   find({ link, group }: GroupMember): JoinedGroup | undefined {
-    return this.list.find(each => each.link === link && isSame(each.words, group))
+    return this.list.find(each => each.link === link && sameWords(each.words, group))
   }
 
   /** @throws StackError `ERR_NO_BUFFERS` */
@@ -70,10 +71,6 @@ export class GroupTable {
   }
 }
 
-export function isSame(a: AddressWords, b: AddressWords): boolean {
-  return a[3] === b[3] && a[2] === b[2] && a[1] === b[1] && a[0] === b[0]
-}
-
 /**
  * The sources from which a link must accept datagrams to a group: null for all, empty if the group has no members (RFC
  * 3376 §3.2).
@@ -82,7 +79,7 @@ export function sourcesOf({ members }: JoinedGroup): readonly AddressWords[] | n
   const wanted: AddressWords[] = []
   for (const { sources } of members) {
     if (sources === null) return null
-    for (const source of sources) if (!wanted.some(each => isSame(each, source))) wanted.push(source)
+    for (const source of sources) if (!wanted.some(each => sameWords(each, source))) wanted.push(source)
   }
   return wanted.length > LINK_SOURCES_MAX ? null : wanted
 }

@@ -33,13 +33,6 @@ export interface HeldFragment {
 /** Usable bytes per block when a fragment is copied into smaller blocks. Its headers must fit in the first block. */
 export const COMPACT_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 
-/** Memory that a message pins: all of each block, however little of it is used. */
-export function pinnedBytes(mp: BorrowedMblk): number {
-  let pinned = 0
-  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) pinned += bp.dblk.lim - bp.dblk.base
-  return pinned
-}
-
 export function stripIpHeader(mp: Mblk, headerBytes: number): Mblk {
   adjmsg(mp, headerBytes)
   return dropEmptyHead(mp)

@@ -27,7 +27,7 @@ import { UnaskedDrops } from '../../../streams/health/drops.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../streams/mblk/mblk.ts'
-import { messageBytes } from '../../../streams/mblk/message.ts'
+import { messageBytes, pinnedBytes } from '../../../streams/mblk/message.ts'
 import { unshare } from '../../../streams/mblk/pullup.ts'
 import {
   COMPACT_BYTES,
@@ -36,7 +36,6 @@ import {
   copyIntoFrames,
   ECN_CONFLICT,
   type HeldFragment,
-  pinnedBytes,
   removeFragmentHeader,
   repairHeader4,
   repairHeader6,

@@ -15,6 +15,7 @@ import {
   isMapped,
   isMulticastV6,
   type Prefix,
+  sameWords,
 } from '../../../base/address/address.ts'
 import type { AddressTable, OwnAddress } from '../addresses/addresses.ts'
 import type { Advertised, IpInterface } from '../addresses/interfaces.ts'
@@ -144,7 +145,7 @@ export function fitOf(
   const own = addresses.on(out)
   for (let i = 0; i < own.length; i++) {
     const { prefix } = own[i]!
-    if (isSame(prefix.address.words, source))
+    if (sameWords(prefix.address.words, source))
       return gateway !== null && contains(prefix, gateway.family, gateway.words) ? 2 : 1
   }
   return 0
@@ -153,14 +154,10 @@ export function fitOf(
 const contains = (prefix: Prefix, family: Family, address: AddressWords): boolean =>
   prefix.address.family === family && commonPrefix(prefix, address) === prefix.length
 
-function isSame(a: AddressWords, b: AddressWords): boolean {
-  return a[3] === b[3] && a[2] === b[2] && a[1] === b[1] && a[0] === b[0]
-}
-
 /** What routers have advertised about an address; null if it was not derived from their prefixes. */
 function advertisedOf(own: OwnAddress): Advertised['sources'][number] | null {
   for (const source of own.interface.advertised.sources)
-    if (isSame(source.words, own.prefix.address.words)) return source
+    if (sameWords(source.words, own.prefix.address.words)) return source
   return null
 }
 
@@ -183,8 +180,8 @@ function isBetter(
   const of = a.prefix.address.words
   const other = b.prefix.address.words
   // Rule 1: prefer the same address.
-  if (isSame(of, destination)) return true
-  if (isSame(other, destination)) return false
+  if (sameWords(of, destination)) return true
+  if (sameWords(other, destination)) return false
   // Rule 2: prefer the appropriate scope.
   const scopeA = scopeOf(family, of)
   const scopeB = scopeOf(family, other)

@@ -1,7 +1,7 @@
 /** Linux lets no socket bind a port that it chose for a connection, until that connection has left TIME-WAIT. */
 
+import { ACCEPT_ANY, ACCEPT_EXACT } from '../../../transport/reuse-port.ts'
 import type { ClientPorts, Tcp } from '../tcp.ts'
-import { ACCEPT_ANY, ACCEPT_EXACT } from './listener.ts'
 
 type Tuple = Parameters<Tcp['connections']['findTuple']>
 

@@ -11,13 +11,14 @@ import {
 import { StackError } from '../../../base/errors.ts'
 import { type PortBinding, takeFromKernel } from '../../../transport/kernel-ports.ts'
 import { isInShare } from '../../../transport/port-share.ts'
+import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE } from '../../../transport/reuse-port.ts'
 import { CLOSED } from '../../../transport/states.ts'
 import { abort, release } from '../close/close.ts'
 import { REC_PORTS } from '../tables/tuple-table.ts'
 import { F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { forgetHalfOpen } from './handshake.ts'
-import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, Listener, type ListenRequest } from './listener.ts'
+import { Listener, type ListenRequest } from './listener.ts'
 
 /**
  * Starts listening (RFC 9293 §3.10.1, passive OPEN). Does not affect any existing connection (MUST-41).

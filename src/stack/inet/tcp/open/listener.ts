@@ -3,14 +3,10 @@
 import type { IpAddress } from '../../../base/address/address.ts'
 import { assert } from '../../../base/assert.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
+import { ACCEPT_NONE } from '../../../transport/reuse-port.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
 import type { Segment } from '../segment.ts'
 import type { ConnectionUser, Tcb } from '../tcb.ts'
-
-/** Which local addresses of a family a listener accepts: none, any, or only its own. */
-export const ACCEPT_NONE = 0
-export const ACCEPT_ANY = 1
-export const ACCEPT_EXACT = 2
 
 /** Largest `backlog` (Linux's `somaxconn`), and its default (Node's). */
 export const BACKLOG_MAX = 4_096

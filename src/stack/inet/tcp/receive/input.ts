@@ -33,7 +33,8 @@ import {
   UD_NOT_UNICAST,
 } from '../../../transport/unitdata.ts'
 import { addressSum4, ipv4TypeOfService } from '../../wire/ipv4.ts'
-import { ACKNOWLEDGMENT, TCP_HEADER_MAX, tcpHeaderBytes, tcpPseudoHeaderSum, URGENT } from '../../wire/tcp.ts'
+import { ACKNOWLEDGMENT, TCP_HEADER_MAX, tcpHeaderBytes, URGENT } from '../../wire/tcp.ts'
+import { pseudoHeaderSum } from '../../wire/udp.ts'
 import { timeWaitIn } from '../close/input-time-wait.ts'
 import type { TcpCounter } from '../counters.ts'
 import { failConnection } from '../host.ts'
@@ -61,7 +62,7 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   if ((data.offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_CSUM_VALID)) === 0) {
     // Verify the checksum (MUST-3), unless an offload bit shows that the device did so or that the data never left this
     // host (docs/internals/stack.md).
-    if (sumMessage(data, 0, total, tcpPseudoHeaderSum(words, at, total)) !== 0xffff)
+    if (sumMessage(data, 0, total, pseudoHeaderSum(words, at, total, IPPROTO_TCP)) !== 0xffff)
       return drop(tcp, mp, 'checksum-wrong')
   }
   // MUST-57: silently drop any segment sent to a broadcast or multicast address.

@@ -9,9 +9,10 @@ import {
   UNSPECIFIED_V6,
 } from '../../../base/address/address.ts'
 import { Prng } from '../../../base/prng.ts'
+import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE } from '../../../transport/reuse-port.ts'
 import { CONNECTION_SETTINGS } from '../../../transport/settings.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
-import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, Listener } from '../open/listener.ts'
+import { Listener } from '../open/listener.ts'
 import { Tcb } from '../tcb.ts'
 import { ConnectionTable, ListenerTable } from './demux.ts'
 

@@ -4,9 +4,9 @@
  * dual-stack, then the newest. Listeners with `reusePort` share their clients.
  */
 import { MAPPED_WORD } from '../../../base/address/address.ts'
-import { chooseSharer, flowHash } from '../../../transport/reuse-port.ts'
+import { ACCEPT_EXACT, ACCEPT_NONE, chooseSharer, flowHash, inTheWay } from '../../../transport/reuse-port.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
-import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type Listener } from '../open/listener.ts'
+import type { Listener } from '../open/listener.ts'
 import type { Tcb } from '../tcb.ts'
 import { TUPLE_HASH_BITS, TupleHash } from './tuple-hash.ts'
 
@@ -312,16 +312,4 @@ function isLocal(l: Listener, words: Int32Array, at: number): boolean {
     words[at + LOCAL + 1] === l.local1 &&
     words[at + LOCAL] === l.local0
   )
-}
-
-function inTheWay(a: Listener, b: Listener): boolean {
-  if (a === b || (a.reuseAddress && b.reuseAddress) || (a.reusePort && b.reusePort)) return false
-  const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
-  if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
-  const both6 = a.accept6 !== ACCEPT_NONE && b.accept6 !== ACCEPT_NONE
-  return both6 && (a.accept6 === ACCEPT_ANY || b.accept6 === ACCEPT_ANY || sameLocal(a, b))
-}
-
-function sameLocal(a: Listener, b: Listener): boolean {
-  return a.local0 === b.local0 && a.local1 === b.local1 && a.local2 === b.local2 && a.local3 === b.local3
 }
