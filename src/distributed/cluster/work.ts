@@ -22,13 +22,8 @@ export function changesOfWork(
   self: bigint,
   rule: AssignmentRule,
 ): PieceChange[] {
-  const groups = new Map<string, KnownPiece[]>()
-  for (const piece of cluster.pieces.values()) {
-    if (deciderOf(view, piece.group) !== self) continue
-    const known = groups.get(piece.group)
-    if (known === undefined) groups.set(piece.group, [piece])
-    else known.push(piece)
-  }
+  const own = cluster.pieces.values().filter(({ group }) => deciderOf(view, group) === self)
+  const groups = Map.groupBy(own, ({ group }) => group)
   if (groups.size === 0) return []
   const present = new Map([...cluster.present.values()].map(member => [member.incarnation, member]))
   const slow = slowOnes(cluster)

@@ -1,8 +1,8 @@
-/** Stores a service's tables in one file: a header line with version and checksum, and a line of JSON. */
+/** Stores a service's tables in one file, as JSON with a checksum. */
 
-import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk, DiskLock } from '../../stack/machine/disk.ts'
+import { type CheckedJsonFormat, parseCheckedJson, writeCheckedJson } from '../base/checked-json.ts'
 import { readWhole, removeRest, replaceWhole, temporaryName } from '../base/whole-file.ts'
 
 /** Tables that `JSON.stringify` can write. Code that changes them increments `changes`. */
@@ -10,13 +10,10 @@ interface CountedState {
   readonly changes: number
 }
 
-export interface StateFormat<State> {
+export interface StateFormat<State> extends CheckedJsonFormat {
   /** Names of the file and of its lock. */
   readonly name: string
   readonly lock: string
-  /** First word of the header. */
-  readonly title: string
-  readonly version: number
   /** The service, for messages. */
   readonly owner: string
   /** The hint for a damaged file. */
@@ -25,22 +22,10 @@ export interface StateFormat<State> {
   read(saved: unknown): State
 }
 
-const sumOf = (text: string): string => (crc32c(Buffer.from(text)) >>> 0).toString(16)
-
-function parseState(text: string, path: string, format: StateFormat<unknown>): unknown {
-  const [header = '', body = ''] = text.split('\n')
-  const [title, version, sum] = header.split(' ')
-  if (title === format.title && Number(version) > format.version)
-    throw new StackError(
-      'ERR_NOT_SUPPORTED',
-      `${path} has format ${version}, newer than this program knows`,
-      {
-        hint: 'use the version of putnext that wrote it, or a later one',
-      },
-    )
-  if (title !== format.title || sum !== sumOf(body))
-    throw new StackError('ERR_DAMAGED', `${path} is damaged`, { hint: format.ifDamaged })
-  return JSON.parse(body)
+function parseState(text: string, path: string, format: StateFormat<unknown>): object {
+  const saved = parseCheckedJson(format, text, path)
+  if (saved === null) throw new StackError('ERR_DAMAGED', `${path} is damaged`, { hint: format.ifDamaged })
+  return saved
 }
 
 export class StateFile<State extends CountedState> {
@@ -96,11 +81,9 @@ export class StateFile<State extends CountedState> {
   }
 
   private async write(): Promise<void> {
-    const { name, title, version } = this.format
     const { changes } = this.state
-    const body = JSON.stringify(this.state)
-    const bytes = Buffer.from(`${title} ${version} ${sumOf(body)}\n${body}\n`)
-    await replaceWhole(this.disk, `${this.folder}/${name}`, bytes)
+    const bytes = writeCheckedJson(this.format, this.state)
+    await replaceWhole(this.disk, `${this.folder}/${this.format.name}`, bytes)
     this.saved = changes
   }
 

@@ -1,5 +1,7 @@
 /** The addresses of a state machine's members, as a user lists them. */
+
 import { parseAddress } from '../../stack/base/address/address.ts'
+import { isPort } from '../../stack/base/address/port-mapping.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -59,8 +61,6 @@ export const isAddress = (text: string): boolean =>
   typeof text === 'string' &&
   text.length <= ADDRESS_MAX &&
   (parseAddress(text) !== null || /^[\w.-]+$/.test(text))
-
-const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535
 
 const badMembers = (problem: string): StackError =>
   new StackError('ERR_BAD_ARGUMENT', `members ${problem}`, {

@@ -157,6 +157,12 @@ export const NODE: ArgumentSpec = {
   names: 'nodes',
 }
 
+export const STRICT_OPTION: OptionSpec = {
+  type: 'flag',
+  summary:
+    'exit with code 3 if the verdict has a warning, such as late packets; see docs/guides/experiments.md#the-verdict',
+}
+
 /** An option for a TCP or UDP port. @param fallback - description of the default */
 export function portOption(summary: string, fallback?: string): OptionSpec {
   const more = fallback === undefined ? {} : { fallback }

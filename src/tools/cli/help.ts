@@ -1,12 +1,12 @@
 /** Generates help text from the command table, with examples first. */
 import { withPackagePaths } from '../../stack/host/package-path.ts'
-import type { Topic } from './command.ts'
 import {
   type CommandSpec,
   GLOBAL_OPTIONS,
   type GroupSpec,
   type OptionSpec,
   PROGRAM_OPTIONS,
+  type Topic,
 } from './command.ts'
 import { EXIT_CODES } from './exit-codes.ts'
 import { columns, paragraphs, type Row, wrap } from './text-layout.ts'

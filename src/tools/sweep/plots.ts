@@ -75,7 +75,7 @@ export class SweepPlots {
     const x = String(row[this.x])
     if (isDeviating) series.deviating.add(x)
     if (Number(row['answered']) < Number(row['sent'])) this.unanswered.add(kind)
-    if ('flow' in row) addTo(this.flows, kind, String(row['flow']))
+    if ('flow' in row) this.flows.getOrInsert(kind, new Set()).add(String(row['flow']))
     for (const [figure, value] of Object.entries(row))
       if (typeof value === 'number' && figure !== 'seed' && this.plan(kind, figure))
         addSample(series, figure, x, value)
@@ -83,7 +83,7 @@ export class SweepPlots {
     series.unfinished.add(x)
     if (kind !== 'flows' || !this.sized.has(String(row['flow']))) return
     for (const figure of OF_COMPLETION)
-      if (!(figure in row) && this.plan(kind, figure)) addTo(series.unknown, figure, x)
+      if (!(figure in row) && this.plan(kind, figure)) series.unknown.getOrInsert(figure, new Set()).add(x)
   }
 
   /** @returns false for a figure that gets no plot */
@@ -171,7 +171,7 @@ export class SweepPlots {
         const series = this.seriesFor(kind, row, [...variables], file)
         for (const x of levelAt ?? [String(row[this.x])]) {
           if (hasUnfinished(row)) series.unfinished.add(x)
-          if (isUnknown) addTo(series.unknown, figure, x)
+          if (isUnknown) series.unknown.getOrInsert(figure, new Set()).add(x)
           else addSample(series, figure, x, Number(cell))
         }
         isUsed = true
@@ -217,10 +217,6 @@ export function pointsOf({ figures, unknown }: SweepSeries, figure: string): Map
 
 const valuesText = (row: SweepRow, variables: readonly string[]): string =>
   variables.flatMap(name => (name in row ? `${name}=${row[name]}` : [])).join(' ')
-
-function addTo(sets: Map<string, Set<string>>, key: string, member: string): void {
-  sets.set(key, (sets.get(key) ?? new Set<string>()).add(member))
-}
 
 /** The variables that another sweep gave several values. Their columns stand before `seed`. */
 function variedIn([first = {}, ...rows]: readonly SweepRow[]): string[] {

@@ -60,7 +60,7 @@ export async function pay(node: SceneNode, address: string, order: string): Prom
 }
 
 /** The client's regular order. @throws Error if the bank does not carry it out */
-export async function payTheBaker({ nodes, addresses }: AttackScene, order = ORDER): Promise<void> {
-  const refusal = await pay(nodes[0], addresses[2]!, order)
+export async function payTheBaker({ nodes, addresses }: AttackScene): Promise<void> {
+  const refusal = await pay(nodes[0], addresses[2]!, ORDER)
   if (refusal !== null) throw new Error(`${nodes[0].name} could not pay: ${refusal}`)
 }

@@ -1,8 +1,8 @@
-/** Stores an election member's promises in a small file: a header line and a line of JSON. */
+/** Stores an election member's promises in a small file. */
 
-import { crc32c } from '../../../stack/base/crc32c.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
+import { parseCheckedJson, writeCheckedJson } from '../../base/checked-json.ts'
 import { readWhole, removeRest, replaceWhole, temporaryName } from '../../base/whole-file.ts'
 import type { ElectionRecord } from './election.ts'
 
@@ -15,8 +15,7 @@ export interface StoredElection extends ElectionRecord {
 
 const NAME = 'election'
 const LOCK = 'lock'
-const VERSION = 1
-const TITLE = 'putnext-election'
+const FORMAT = { title: 'putnext-election', version: 1 }
 
 export class ElectionFile {
   private readonly disk: Disk
@@ -62,33 +61,20 @@ export class ElectionFile {
   /** @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
   async read(): Promise<StoredElection> {
     const path = `${this.folder}/${NAME}`
-    const [title = '', body = ''] = new TextDecoder().decode(await readWhole(this.disk, path)).split('\n')
-    const [name, version, sum] = title.split(' ')
-    if (name === TITLE && Number(version) > VERSION)
-      throw new StackError(
-        'ERR_NOT_SUPPORTED',
-        `${path} has format ${version}, newer than this program knows`,
-        {
-          hint: 'use the version of putnext that wrote it, or a later one',
-        },
-      )
-    if (name !== TITLE || sum !== sumOf(body))
+    const stored = parseCheckedJson(FORMAT, new TextDecoder().decode(await readWhole(this.disk, path)), path)
+    if (stored === null)
       throw new StackError('ERR_DAMAGED', `${path} is damaged: the promises of this member are lost`, {
         hint: 'let the others end their election without it, remove the folder, and start this node again',
       })
-    return JSON.parse(body) as StoredElection
+    return stored as StoredElection
   }
 
   /** Writes the promises. They are durable when this resolves. */
   async write(stored: StoredElection): Promise<void> {
-    const body = JSON.stringify(stored)
-    const bytes = new TextEncoder().encode(`${TITLE} ${VERSION} ${sumOf(body)}\n${body}\n`)
-    await replaceWhole(this.disk, `${this.folder}/${NAME}`, bytes)
+    await replaceWhole(this.disk, `${this.folder}/${NAME}`, writeCheckedJson(FORMAT, stored))
   }
 
   async close(): Promise<void> {
     await this.lock.release()
   }
 }
-
-const sumOf = (text: string): string => (crc32c(new TextEncoder().encode(text)) >>> 0).toString(16)

@@ -29,20 +29,10 @@ export class ElectionPeers {
   }
 
   private to(member: number): Promise<RpcClient> {
-    let client = this.clients.get(member)
-    if (client === undefined) {
-      const address = this.addresses[member]!
-      const transport = 'udp' as const
-      client = RpcClient.connect(this.host, {
-        address,
-        port: this.port,
-        transport,
-        lazy: true,
-        serverRule: 'election',
-      })
-      this.clients.set(member, client)
-    }
-    return client
+    const endpoint = { address: this.addresses[member]!, port: this.port, transport: 'udp' } as const
+    return this.clients.getOrInsertComputed(member, () =>
+      RpcClient.connect(this.host, { ...endpoint, lazy: true, serverRule: 'election' }),
+    )
   }
 
   close(): void {

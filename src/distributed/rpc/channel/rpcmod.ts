@@ -142,12 +142,8 @@ export const rpcmod: ModuleInfo<Rpcmod> = builtIn({
 })
 
 function sharedBy(arena: Arena): Unfinished {
-  let shared = unfinished.get(arena)
-  if (shared === undefined) {
-    shared = { arena, bytes: 0, limit: Math.floor(arena.bytes.length * UNFINISHED_SHARE) }
-    unfinished.set(arena, shared)
-  }
-  return shared
+  const limit = Math.floor(arena.bytes.length * UNFINISHED_SHARE)
+  return unfinished.getOrInsert(arena, { arena, bytes: 0, limit })
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` */

@@ -6,7 +6,9 @@ import { tokenize } from './lexer.ts'
 import type { IdlInterface, ValueStyle } from './model.ts'
 import { parseInterface, parseMacro } from './parser.ts'
 import { PREDECLARED } from './predeclared.ts'
-import { resolveInterface } from './resolve-interface.ts'
+import { resolvePrograms } from './programs.ts'
+import { checkRecursion, markLists } from './recursion.ts'
+import { IdlResolver, type ResolveOptions } from './resolve.ts'
 import { type Problem, Problems, sourceFile } from './source.ts'
 
 export interface InterfaceText {
@@ -54,4 +56,25 @@ function definitionsOf(
   const { tokens, constants } = tokenize(sources, problems, options)
   const macros = constants.flatMap(macro => parseMacro(macro, problems) ?? [])
   return [...macros, ...parseInterface(tokens, problems)]
+}
+
+/**
+ * Looks up names, computes sizes and numbers, and reports errors.
+ * @param predeclared - built-in definitions that a file may override; emitted only if used
+ */
+function resolveInterface(
+  definitions: readonly Definition[],
+  predeclared: readonly Definition[],
+  problems: Problems,
+  options: ResolveOptions,
+): IdlInterface {
+  const resolver = new IdlResolver(problems, options)
+  resolver.declare(predeclared, true)
+  resolver.declare(definitions, false)
+  resolver.settle()
+  const types = [...resolver.types.values()]
+  checkRecursion(types, problems)
+  const programs = resolvePrograms(definitions, resolver)
+  if (problems.errorCount === 0) markLists(types, programs)
+  return { constants: resolver.constantList(), types, programs }
 }

@@ -236,11 +236,7 @@ function namedToJson({ body, isListEntry }: NamedType, value: unknown): unknown 
 }
 
 function opaqueToJson(bytes: Uint8Array): string {
-  if (bytes.length <= HEX_BYTES_MAX)
-    return `hex:${[...bytes].map(byte => byte.toString(16).padStart(2, '0')).join('')}`
-  let text = ''
-  for (const byte of bytes) text += String.fromCharCode(byte)
-  return `base64:${btoa(text)}`
+  return bytes.length <= HEX_BYTES_MAX ? `hex:${bytes.toHex()}` : `base64:${bytes.toBase64()}`
 }
 
 function array(json: unknown, location: string): readonly unknown[] {

@@ -1,6 +1,5 @@
 /** The parser's token cursor: lookahead, expected tokens, and error recovery. */
-import type { Identifier } from './ast.ts'
-import { KEYWORDS } from './ast.ts'
+import { type Identifier, KEYWORDS } from './ast.ts'
 import type { Problems, SourceSpan } from './source.ts'
 import type { Token } from './tokens.ts'
 
@@ -17,8 +16,8 @@ export class TokenReader {
     this.problems = problems
   }
 
-  peek(ahead = 0): Token {
-    return this.#tokens[Math.min(this.#at + ahead, this.#tokens.length - 1)]!
+  peek(): Token {
+    return this.#tokens[Math.min(this.#at, this.#tokens.length - 1)]!
   }
 
   take(): Token {

@@ -76,17 +76,7 @@ const BY_VALUE = new WeakMap<readonly IdlEnumMember[], ReadonlyMap<number, reado
 
 /** Returns the enum member with this value and name, or else the first member with this value. */
 function memberOf(members: readonly IdlEnumMember[], value: number, name: string | null): IdlEnumMember {
-  let byValue = BY_VALUE.get(members)
-  if (byValue === undefined) {
-    const groups = new Map<number, IdlEnumMember[]>()
-    for (const member of members) {
-      const group = groups.get(member.value)
-      if (group === undefined) groups.set(member.value, [member])
-      else group.push(member)
-    }
-    BY_VALUE.set(members, groups)
-    byValue = groups
-  }
+  const byValue = BY_VALUE.getOrInsertComputed(members, () => Map.groupBy(members, member => member.value))
   const own = byValue.get(value)!
   return (own.find(one => one.name === name) ?? own[0])!
 }

@@ -190,10 +190,9 @@ export class RpcbindClient implements RegistrationTarget {
 
   /** Returns the client for a transport. RFC 1833 §2.2.1: a transport's address must be queried over that transport. */
   private caller(transport: NetidTransport): Promise<RpcClient> {
-    let client = this.clients.get(transport)
-    if (client === undefined) {
+    return this.clients.getOrInsertComputed(transport, () => {
       const { address, port = RPCBIND_PORT, timeoutMs = TIMEOUT_MS, credentials } = this.options
-      client = RpcClient.connect(this.host, {
+      return RpcClient.connect(this.host, {
         address,
         port,
         transport,
@@ -202,9 +201,7 @@ export class RpcbindClient implements RegistrationTarget {
         persistent: false,
         ...(credentials === undefined ? {} : { credentials }),
       })
-      this.clients.set(transport, client)
-    }
-    return client
+    })
   }
 }
 

@@ -1,15 +1,17 @@
 /** Describes a state machine to the replication that it shares with the store. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Clock, milliseconds } from '../../../stack/base/time.ts'
+import { type RpcCaller, RpcError } from '../../rpc/index.ts'
 import { plainKind } from '../../store/replication/plain-kind.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
 import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
+import type { Applier } from '../applier.ts'
 import { identityOf } from '../backup/survivor.ts'
 import type { StateMachine } from '../definition.ts'
 import { MachineV1Client } from '../machine-types.ts'
+import { describeMember } from '../refusal.ts'
 import { machineWording } from '../wording.ts'
 import { AppliedMachine } from './applied.ts'
-import { joinRefusalOf } from './join-refusal.ts'
 import { entryText } from './marks.ts'
 
 /** The time limit has a cost for each batch of entries, so a busy follower collects them for this long. */
@@ -55,3 +57,30 @@ const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
       hint: `start it with version ${used}: an upgrade cannot be undone`,
     },
   )
+
+/** So many characters of a name fit into a refusal, if they are ASCII. */
+const NAME_SHOWN = 36
+
+/**
+ * Decides whether a node may join the group.
+ * @param applier - the leader's
+ * @returns the refusal for a node that runs something else, or less than the group does. It has at most 64 bytes
+ */
+async function joinRefusalOf(rpc: RpcCaller, name: string, applier?: Applier): Promise<string | null> {
+  try {
+    await describeMember(rpc, name)
+  } catch (error) {
+    if (error instanceof RpcError) throw error
+    return `no member of ${name} runs there`
+  }
+  if (applier === undefined || applier.format === 1 || applier.version === 0) return null
+  const { format, commands } = applier.capabilities
+  const reply = await new MachineV1Client(rpc).capabilities(applier.version).catch(error => {
+    if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return null
+    throw error
+  })
+  if (reply === null || reply.format < format) return 'its release of Putnext is older than the group needs'
+  const missing = reply.canRun ? commands.find(command => !reply.commands.includes(command)) : undefined
+  if (missing === undefined) return null
+  return `its code lacks the command ${missing.replace(/[^ -~]/g, '?').slice(0, NAME_SHOWN)}`
+}

@@ -62,8 +62,8 @@ export class CborReader {
   }
 
   /** @returns a view of the input */
-  byteString(major = cbor.BYTES): Uint8Array {
-    const start = this.skip(this.head(major))
+  byteString(): Uint8Array {
+    const start = this.skip(this.head(cbor.BYTES))
     return this.bytes.subarray(start, this.at)
   }
 

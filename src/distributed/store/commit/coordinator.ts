@@ -8,10 +8,10 @@
  * itself as a participant, so that a leader of any version records the decision first.
  */
 
+import type { TimeSource } from '../../../stack/base/delay.ts'
 import type { MarkTarget } from '../../../stack/base/mark.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import type { Clock } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { TooOld } from '../../../stack/base/too-old.ts'
 import { asAborted, refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -33,17 +33,11 @@ import type { Store } from '../server/store.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { txnName } from '../state/state.ts'
 import { addressesOf, txnMark } from './marks.ts'
-import type { PeerAt, StorePeer } from './store-peer.ts'
+import type { ParticipantOptions } from './participant.ts'
+import type { StorePeer } from './store-peer.ts'
 
-export interface CoordinatorOptions {
-  readonly store: () => Store
-  readonly peerAt: PeerAt
+export interface CoordinatorOptions extends ParticipantOptions, TimeSource {
   readonly random: Random
-  /** The time of day, shown to users who list open transactions. */
-  readonly wallMs: () => number
-  readonly clock: Clock
-  readonly timers: Timers
-  readonly marks?: MarkTarget
 }
 
 export class Coordinator {

@@ -9,7 +9,7 @@ import {
   type Prepare,
   type StorePlace,
 } from '../protocol/store-types.ts'
-import { type ReportedKeys, reportedKeys } from '../server/reported-keys.ts'
+import { reportedKeys } from '../server/reported-keys.ts'
 import type { Store } from '../server/store.ts'
 import { accessOf } from '../state/locks.ts'
 import type { Coordinator } from './coordinator.ts'
@@ -75,7 +75,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
 
 const nameOf = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`
 
-function keysOf({ txn }: Change): ReportedKeys {
+function keysOf({ txn }: Change) {
   const { reads, writes } = accessOf(txn)
   return reportedKeys(new Set([...writes, ...reads].map(({ start }) => start)))
 }

@@ -15,6 +15,7 @@ import type { PeerAt } from './store-peer.ts'
 export interface ParticipantOptions {
   readonly store: () => Store
   readonly peerAt: PeerAt
+  /** The time of day, shown to users who list open transactions. */
   readonly wallMs: () => number
   readonly marks?: MarkTarget
 }
@@ -107,10 +108,7 @@ export class Participant {
   retry(): void {
     const { prepared, decided } = this.options.store().joint
     const byCluster = new Map<bigint, Question[]>()
-    const ask = (question: Question): void => {
-      const { cluster } = question.coordinator
-      byCluster.set(cluster, [...(byCluster.get(cluster) ?? []), question])
-    }
+    const ask = (question: Question) => byCluster.getOrInsert(question.coordinator.cluster, []).push(question)
     // Transactions that stores decide among themselves have no coordinator.
     for (const prepare of prepared) if (prepare.coordinator.cluster !== 0n) ask(prepare)
     for (const { id, byHand } of decided)

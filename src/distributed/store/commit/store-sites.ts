@@ -3,12 +3,10 @@
  * the store's log before its messages are sent, together with the locks of a yes vote and the changes of a commit. So
  * the protocol resumes when the store is reopened.
  */
+
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { MarkTarget } from '../../../stack/base/mark.ts'
-import type { Random } from '../../../stack/base/prng.ts'
-import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import type { Timers } from '../../../stack/base/timers.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { asAborted, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Among,
@@ -23,6 +21,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { Store } from '../server/store.ts'
 import { txnName } from '../state/state.ts'
+import type { CoordinatorOptions } from './coordinator.ts'
 import { receivedMark, receivedStep, silenceMark, silenceStep, stepMarks } from './marks.ts'
 import {
   decisionIn,
@@ -33,16 +32,8 @@ import {
   type SiteProtocol,
 } from './site-machine.ts'
 import { type SiteSet, setOf } from './sites.ts'
-import type { PeerAt } from './store-peer.ts'
 
-export interface StoreSitesOptions {
-  readonly store: () => Store
-  readonly peerAt: PeerAt
-  readonly random: Random
-  readonly clock: Clock
-  readonly timers: Timers
-  readonly wallMs: () => number
-  readonly marks?: MarkTarget
+export interface StoreSitesOptions extends CoordinatorOptions {
   /** Textbook three-phase commit, from `src/distributed/lecture`. Without it, a store refuses that protocol. */
   readonly threePhase?: SiteProtocol | undefined
 }

@@ -1,6 +1,5 @@
 /** The in-memory index of a log, built by replaying its records: the entries, their locations, and the vote. */
-import type { Vote } from './header.ts'
-import { readVote } from './header.ts'
+import { readVote, type Vote } from './header.ts'
 import {
   type JournalRecord,
   KIND_ENTRY,

@@ -1,6 +1,5 @@
 /** Estimates the size of records, to limit what is sent or saved at once. */
-import type { KeyValue, TxnResult } from './store-types.ts'
-import { OperationKind } from './store-types.ts'
+import { type KeyValue, OperationKind, type TxnResult } from './store-types.ts'
 
 /** Bytes counted for a record, in addition to its key and value. */
 export const RECORD_BYTES = 64

@@ -2,8 +2,9 @@
  * Holds other members' calls open until there is a Raft reply for them, so that the reply needs no call of its own.
  * That halves the packets per commit.
  */
-import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { type BatchReply, RaftKind, type RaftMessage, ReceiveStatus } from './raft-types.ts'
 
 /** Maximum time that a call is held, in ms. Shorter than the caller's patience. */
@@ -15,11 +16,6 @@ const ANSWERS: ReadonlySet<RaftKind> = new Set([
   RaftKind.RAFT_APPENDED,
 ])
 
-interface Time {
-  readonly clock: Clock
-  readonly timers: Timers
-}
-
 type Reply = (reply: BatchReply) => void
 
 export const batchReply = (status: ReceiveStatus, messages: readonly RaftMessage[] = []): BatchReply => ({
@@ -28,12 +24,12 @@ export const batchReply = (status: ReceiveStatus, messages: readonly RaftMessage
 })
 
 export class HeldCalls {
-  private readonly runtime: Time
+  private readonly runtime: TimeSource
   /** Held calls, by calling member. */
   private held = new Map<bigint, Reply[]>()
   private readonly timer = new Timer(() => this.answerAll())
 
-  constructor(runtime: Time) {
+  constructor(runtime: TimeSource) {
     this.runtime = runtime
   }
 

@@ -32,17 +32,10 @@
  */
 
 import { assert } from '../../../stack/base/assert.ts'
-import { delay } from '../../../stack/base/delay.ts'
+import { delay, type TimeSource } from '../../../stack/base/delay.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import {
-  after,
-  type Clock,
-  type Duration,
-  type Instant,
-  microseconds,
-  milliseconds,
-} from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { after, type Duration, type Instant, microseconds, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { markConstant } from '../../rpc/xdr/constant.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
@@ -69,7 +62,7 @@ export interface Others {
   askDevice(question: Question, members: Members): Promise<Answer | null>
 }
 
-export interface MemberLogOptions {
+export interface MemberLogOptions extends TimeSource {
   readonly id: bigint
   readonly journal: Journal
   /**
@@ -82,8 +75,6 @@ export interface MemberLogOptions {
   /** Called for each entry that the log has when it is opened. @internal */
   readonly onLogged?: OnLogged | undefined
   readonly random: Random
-  readonly clock: Clock
-  readonly timers: Timers
   readonly others: Others
   /** Whether the journal's disk has stopped completing requests. */
   readonly isDiskHung?: (() => boolean) | undefined
@@ -147,11 +138,7 @@ interface Waiter<T> {
 }
 
 function waiterFor<T>(what: T): Waiter<T> {
-  let [resolve, reject] = [() => {}, (_: Error) => {}]
-  const done = new Promise<void>((yes, no) => {
-    resolve = yes
-    reject = no
-  })
+  const { promise: done, resolve, reject } = Promise.withResolvers<void>()
   // Avoid an unhandled rejection: callers that await `done` get the error.
   done.catch(() => {})
   return { for: what, done, resolve, reject }

@@ -2,24 +2,20 @@
  * Holds back the answer to "who leads?" during an election. The client of the winner then has its answer at once, and
  * need not ask again and again.
  */
-import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 
 /** Longest time that an answer is held back, in ms. Well below the timeout of a client's question. */
 const HELD_MS = 50
 
-interface Time {
-  readonly clock: Clock
-  readonly timers: Timers
-}
-
 export class NextLeader {
-  private readonly time: Time
+  private readonly time: TimeSource
   private readonly timer = new Timer(() => this.release())
   private waiting: Promise<void> | null = null
   private resolve = (): void => {}
 
-  constructor(time: Time) {
+  constructor(time: TimeSource) {
     this.time = time
   }
 

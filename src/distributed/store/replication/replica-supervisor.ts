@@ -1,11 +1,13 @@
 /** One member of a group on a node: its replica, the RAFT program, its health, and the changes of members. */
 
+import { delay, type TimeSource } from '../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
 import type { RelayConnect } from '../../rpc/channel/relay-call.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { MembersReply } from '../protocol/store-types.ts'
-import { handOver } from '../raft/hand-over.ts'
 import { batchReply } from '../raft/held-calls.ts'
+import type { MemberLog } from '../raft/member-log.ts'
 import { type Member, ReceiveStatus, raftV1Service } from '../raft/raft-types.ts'
 import { CallBacks } from './call-back.ts'
 import { diskService } from './disk-report.ts'
@@ -170,5 +172,32 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   override async close(): Promise<void> {
     if (this.replica !== null) await handOver(this.replica.log, this.host.runtime)
     await super.close()
+  }
+}
+
+const HAND_OVER_MS = 500
+const POLL_MS = 1
+
+/**
+ * Transfers leadership before a leader shuts down, so that the others need not wait for an election timeout. Resolves
+ * when another member leads, when no member can take over, or on timeout.
+ */
+async function handOver(log: MemberLog, { clock, timers }: TimeSource): Promise<void> {
+  const { core } = log
+  const until = after(clock.now(), milliseconds(HAND_OVER_MS))
+  let next: bigint | undefined
+  // Stay until the next leader is elected: the others may need this member's vote.
+  while (core.role === 'leader' || (next !== undefined && core.leader === null)) {
+    const now = clock.now()
+    if (now >= until) return
+    if (core.role === 'leader') {
+      const ready = core.successors(now)
+      if (ready.length === 0) return
+      if (next === undefined || !ready.includes(next)) {
+        next = ready[0]!
+        log.transferTo(next)
+      }
+    }
+    await delay({ clock, timers }, POLL_MS)
   }
 }

@@ -15,11 +15,11 @@
  * The store has formats of its own for a group's id and members, so it implements {@link ReplicatedState} itself.
  */
 
+import type { TimeSource } from '../../../stack/base/delay.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Mark, MarkTarget } from '../../../stack/base/mark.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import type { Clock, Duration } from '../../../stack/base/time.ts'
-import type { Timers } from '../../../stack/base/timers.ts'
+import type { Duration } from '../../../stack/base/time.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import type { Finding } from '../journal/cases.ts'
@@ -65,7 +65,7 @@ export interface GroupKind {
   readonly objectionTo?: (rpc: RpcCaller) => Promise<string | null>
 }
 
-export interface StateOptions extends SnapshotterOptions {
+export interface StateOptions extends SnapshotterOptions, TimeSource {
   readonly disk: Disk
   readonly folder: string
   /** Name of the journal's owner. It cannot be opened under another name. */
@@ -74,8 +74,6 @@ export interface StateOptions extends SnapshotterOptions {
   readonly found?: boolean
   /** Must be unpredictable: ids come from it. */
   readonly random: Random
-  readonly clock: Clock
-  readonly timers: Timers
   /** Called once if the journal fails. Reopening shows what is durable. */
   readonly onEnded?: (error: StackError) => void
   /** Gives the error for the commands that were pending then. Default: the journal's, with `mayHaveRun`. */

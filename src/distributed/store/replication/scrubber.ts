@@ -2,9 +2,10 @@
  * Slowly rereads a journal's files from time to time. Corruption is thus found while the data is still in memory and can
  * be saved again. Otherwise only the next start would find it, when no copy is left.
  */
+import type { TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { staggered } from './staggered.ts'
@@ -35,7 +36,7 @@ export async function damageOf(journal: Journal, pause: Pause): Promise<StackErr
 }
 
 export class Scrubber {
-  private readonly time: { readonly clock: Clock; readonly timers: Timers }
+  private readonly time: TimeSource
   private readonly timer = new Timer(() => this.next())
   private next: () => void = () => {}
   private isOver = false

@@ -1,6 +1,7 @@
 /** Notices a disk that hangs: requests wait, and none is completed. Linux calls this a hung task. */
-import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from '../../../stack/machine/disk.ts'
 
 /** Least time without a completed request after which a disk hangs, in ms. */
@@ -26,7 +27,7 @@ export interface WatchedDiskOptions {
   readonly disk: Disk
   /** Only requests for this folder count. A quorum device's folder is on another disk. */
   readonly folder: string
-  readonly time: { readonly clock: Clock; readonly timers: Timers }
+  readonly time: TimeSource
   /** In place of {@link HUNG_MS}, if it is longer. */
   readonly hungMs: number
   readonly onHangs: (waitedMs: number) => void

@@ -1,6 +1,7 @@
 /** Encodes a store's commands for the log, and applies them to its state. */
-import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { CommandLog } from '../journal/command-log.ts'
@@ -29,7 +30,7 @@ export interface CommandsOptions {
   readonly state: StoreState
   /** Index of the last applied entry. */
   readonly applied: number
-  readonly time: { readonly clock: Clock; readonly timers: Timers }
+  readonly time: TimeSource
   /** Called for each command that was not refused. It must not keep a change, whose object may be reused. */
   readonly onApplied: (command: Command, applied: Applied) => void
   /** @returns a result that replaces the refusal of an `isRetryable` command; null to keep the refusal */

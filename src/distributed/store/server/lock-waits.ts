@@ -2,8 +2,9 @@
  * Callers waiting for keys that a transaction over several stores has locked, until it is decided. They hold no locks
  * meanwhile, so they cannot deadlock.
  */
-import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 
 /** Maximum wait for locked keys, in ms. Shorter than a client's call timeout. */
@@ -15,7 +16,7 @@ export const isLocked = (error: unknown): boolean =>
   error instanceof StoreRefusal && error.reason === 'locked'
 
 export class LockWaits {
-  private readonly time: { readonly clock: Clock; readonly timers: Timers }
+  private readonly time: TimeSource
   private readonly waiting = new Set<() => void>()
   private readonly hurry: () => void
   /** Number of transactions decided so far. */

@@ -1,6 +1,7 @@
 /** Answers queries for the changes since a revision: at once if there are any, otherwise when the next one occurs. */
-import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
-import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { awaitsEntry, entryWaitMs } from '../protocol/queue.ts'
 import { refuseIf } from '../protocol/refusal.ts'
@@ -23,7 +24,7 @@ interface CachedAnswer {
 }
 
 export class Questions {
-  private readonly time: { readonly clock: Clock; readonly timers: Timers }
+  private readonly time: TimeSource
   private waiting = 0
   /** The last answer, cached because many clients wait for the same change. */
   private last: CachedAnswer | null = null

@@ -6,21 +6,24 @@ import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { CommitPeers } from '../commit/peers.ts'
 import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
+import { LEVEL } from '../protocol/levels.ts'
 import { STORE_PORT } from '../protocol/port.ts'
-import { type MembersReply, storeV1Service } from '../protocol/store-types.ts'
+import { type MembersReply, StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
 import { groupService } from '../replication/group-service.ts'
 import type { ReplicaSettings } from '../replication/replica.ts'
 import { ReplicaSupervisor } from '../replication/replica-supervisor.ts'
-import type { StateOptions } from '../replication/replicated-state.ts'
+import type { ReplicatedKind, StateOptions } from '../replication/replicated-state.ts'
 import { MemberSupervisor, type MemberSupervisorOptions } from '../replication/supervisor.ts'
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { type CallerOf, guarded } from './guarded.ts'
 import { InternalAccess, type InternalAccessOptions, type Mac } from './internal-access.ts'
+import { LoggedPeople } from './logged-people.ts'
+import { describeCommand } from './marks.ts'
+import { clusterIn, membersIn, restore } from './restored.ts'
 import { ServedStore } from './served.ts'
 import type { CommitParts } from './service.ts'
-import { Store } from './store.ts'
-import { type OwnStoreOptions, storeKind } from './store-kind.ts'
+import { Store, type StoreOptions } from './store.ts'
 import { trialWrite } from './trial-write.ts'
 import { STORE_WORDING } from './wording.ts'
 
@@ -303,3 +306,24 @@ export class StoreServer {
     return this.supervisor.abandon()
   }
 }
+
+type OwnStoreOptions = Omit<StoreOptions, keyof StateOptions>
+
+/** The store, as replication sees it. */
+const storeKind = (own: OwnStoreOptions, level = LEVEL): ReplicatedKind<Store> => ({
+  wording: STORE_WORDING,
+  level: () => level,
+  describe: describeCommand,
+  apiOf: rpc => new StoreV1Client(rpc),
+  membersIn,
+  async restore(journal, options) {
+    const restored = await restore(journal)
+    const logged = new LoggedPeople(restored.state.people, restored.applied)
+    return {
+      onLogged: (index, entry) => logged.add(index, entry),
+      members: restored.members,
+      cluster: restored.state.cluster || (await clusterIn(journal)),
+      join: log => Store.join({ ...own, ...options }, log, restored, logged),
+    }
+  },
+})

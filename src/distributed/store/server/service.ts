@@ -1,14 +1,13 @@
 /** A store's service for its clients, the same in this process and over RPC. */
+import type { TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { Clock } from '../../../stack/base/time.ts'
-import type { Timers } from '../../../stack/base/timers.ts'
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import type { Coordinator } from '../commit/coordinator.ts'
 import { openTxns } from '../commit/open-txns.ts'
 import type { Participant } from '../commit/participant.ts'
 import type { CommitPeers } from '../commit/peers.ts'
 import type { StoreSites } from '../commit/store-sites.ts'
-import { refusalOr, StoreRefusal } from '../protocol/refusal.ts'
+import { type RefusalReason, refusalOr, StoreRefusal } from '../protocol/refusal.ts'
 import { readSeveral } from '../protocol/several.ts'
 import {
   type Among,
@@ -30,6 +29,7 @@ import {
   type LeaseRequest,
   type LeasesReply,
   type MemberRequest,
+  MemberStage,
   type MembersReply,
   type OpenTxns,
   Outcome,
@@ -46,11 +46,12 @@ import {
   type TxnReply,
   type UndoCounts,
 } from '../protocol/store-types.ts'
+import type { GroupService } from '../replication/group-service.ts'
+import { NO_ENDPOINT } from '../replication/membership.ts'
 import { refusalReply, replyOf, replyThatFits } from '../state/replies.ts'
 import { leaseTime } from './leases-by-id.ts'
 import { Questions } from './questions.ts'
 import type { Store } from './store.ts'
-import { aloneWith, type MembershipService } from './store-membership.ts'
 
 /** The roles that a store plays in transactions across several stores. */
 export interface CommitParts {
@@ -73,7 +74,7 @@ export class StoreService implements StoreV1Service {
   constructor(
     current: () => Store,
     name: string,
-    time: { readonly clock: Clock; readonly timers: Timers },
+    time: TimeSource,
     parts: CommitParts | null = null,
     membership: MembershipService = aloneWith(current, name),
   ) {
@@ -319,5 +320,31 @@ export class StoreService implements StoreV1Service {
         return { cluster: 0n, name, revision: 0n, compacted: 0n, keys: 0n, leases: 0n }
       throw error
     }
+  }
+}
+
+interface MembershipService extends GroupService {
+  /** Ids of the stores that this one succeeds. Followers know them too. */
+  predecessors(): readonly bigint[]
+}
+
+/** The membership service of a store that is not replicated. */
+function aloneWith(store: () => Store, name: string): MembershipService {
+  const none = {
+    self: 0n,
+    address: '',
+    port: 0,
+    stage: MemberStage.ALONE,
+    term: 0,
+    members: [],
+    witness: '',
+    witnessSilent: false,
+  }
+  return {
+    leader: () => NO_ENDPOINT,
+    members: () => ({ cluster: store().cluster, name, ...none }),
+    predecessors: () => store().predecessors,
+    found: async () => 'one-node' satisfies RefusalReason,
+    changeMembers: async () => 'one-node' satisfies RefusalReason,
   }
 }

@@ -39,7 +39,7 @@ export class Watches {
   /** Starts delivering changes. @returns a function that ends the watch */
   add(watch: Watch): () => void {
     if (watch.end !== '') return this.addRange(watch)
-    const set = this.setOf(watch.key)
+    const set = this.ofKeys.getOrInsert(watch.key, new Set())
     set.add(watch)
     return () => {
       if (set.delete(watch) && set.size === 0) this.ofKeys.delete(watch.key)
@@ -53,12 +53,6 @@ export class Watches {
     return () => {
       if (this.ofRanges.delete(number)) this.index.remove(number, watch.key)
     }
-  }
-
-  private setOf(key: string): Set<Watch> {
-    const found = this.ofKeys.get(key) ?? new Set()
-    this.ofKeys.set(key, found)
-    return found
   }
 
   end(): void {

@@ -107,8 +107,7 @@ export class Queues {
     }
     if (this.displaced.has(entry.lease)) return
     this.displaced.set(entry.lease, entry)
-    const queue = queueOf(entry.key)
-    this.byQueue.set(queue, (this.byQueue.get(queue) ?? new Set()).add(entry))
+    this.byQueue.getOrInsert(queueOf(entry.key), new Set()).add(entry)
   }
 
   /** Called when a lease has ended. */

@@ -36,8 +36,7 @@ function installHooks(all: ModulesByMark): ModulesByMark {
 /** @param digest - identifies the bytes: the same path and digest give the same instance of the module */
 export function prepareImport(path: string, digest: string, source: VerifiedBytes): PreparedImport {
   const mark = sha256(`${digest} ${path}`).slice(0, 32)
-  const modules = registry().get(mark) ?? new MemoryModules(mark, source)
-  registry().set(mark, modules)
+  const modules = registry().getOrInsertComputed(mark, () => new MemoryModules(mark, source))
   const url = modules.urlOf(path)
   // A test runner would read a file: URL itself, from the disk. It leaves a data: URL to Node.
   const entry = `data:text/javascript,${encodeURIComponent(`export * as exported from ${JSON.stringify(url)}`)}`

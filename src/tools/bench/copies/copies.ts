@@ -24,7 +24,7 @@ import { describeMachine } from '../harness/machine.ts'
 import { buildPeers, type PeerBuild, PeerFailure } from '../harness/peers.ts'
 import { describePlacement } from '../harness/placement.ts'
 import { measure, type PlannedScenario, type RoundOptions, type SharedArm } from '../harness/rounds.ts'
-import { BenchSite, requirePrivileges } from '../harness/site.ts'
+import { BenchSite } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { run as runModules } from '../modules/modules.ts'
 import { loadArms, type UserArm } from './arm-file.ts'
@@ -316,7 +316,7 @@ async function countAll(
 
 function openSite(warnings: Set<string>): BenchSite | null {
   try {
-    return new BenchSite(requirePrivileges())
+    return new BenchSite()
   } catch (error) {
     if (!(error instanceof StackError)) throw error
     warnings.add(`without devices: ${error.message}`)

@@ -163,15 +163,11 @@ function openOnDevice(options: StackOptions, namespace: string, arena: Arena, ow
 }
 
 function setUpKernel(namespace: string, device: string, address: string, mtu: number, isRoomy = false): void {
-  const control = new LinkControl(loadShim(), namespace)
-  try {
-    control.addAddress(device, `${address}/24`)
-    control.setMtu(device, mtu)
-    if (isRoomy) control.set(device, ROOMY_QUEUE)
-    control.setUp(device)
-  } finally {
-    control.close()
-  }
+  using control = new LinkControl(loadShim(), namespace)
+  control.addAddress(device, `${address}/24`)
+  control.setMtu(device, mtu)
+  if (isRoomy) control.set(device, ROOMY_QUEUE)
+  control.setUp(device)
 }
 
 function openOnWire(options: StackOptions, arena: Arena, own: OwnCode): BenchStack {

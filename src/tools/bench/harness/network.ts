@@ -93,9 +93,5 @@ export function pairStack({ namespace }: PeerSite, side: 'left' | 'right'): Stac
 const pairs = new WeakMap<BenchSite, Map<string, Pair>>()
 
 export function ensurePair(site: BenchSite, label: string, prepare = (_left: PeerSite): void => {}): Pair {
-  const known = pairs.get(site) ?? new Map<string, Pair>()
-  pairs.set(site, known)
-  const pair = known.get(label) ?? makePair(site, label, prepare)
-  known.set(label, pair)
-  return pair
+  return pairs.getOrInsert(site, new Map()).getOrInsertComputed(label, () => makePair(site, label, prepare))
 }

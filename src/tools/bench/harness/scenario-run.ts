@@ -14,7 +14,7 @@ import {
 import { describePlacement } from './placement.ts'
 import type { BenchRequirement } from './requirements.ts'
 import { measure, type RoundOptions } from './rounds.ts'
-import { BenchSite, requirePrivileges } from './site.ts'
+import { BenchSite } from './site.ts'
 import { type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
 export type { Demand }
@@ -103,14 +103,10 @@ export async function runScenarios(
   loads: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
 ): Promise<SuiteReport> {
-  const site = new BenchSite(requirePrivileges())
-  try {
-    const scenarios = chosen.map(scenario => ({ ...scenario, arms: scenario.arms(site) }))
-    const stepSeconds = 3 + loads * (given.seconds + given.warmupSeconds)
-    return await reportScenarios(kind, scenarios, describePlacement(), stepSeconds, given)
-  } finally {
-    site.close()
-  }
+  using site = new BenchSite()
+  const scenarios = chosen.map(scenario => ({ ...scenario, arms: scenario.arms(site) }))
+  const stepSeconds = 3 + loads * (given.seconds + given.warmupSeconds)
+  return await reportScenarios(kind, scenarios, describePlacement(), stepSeconds, given)
 }
 
 /** @param placement - description of where the ends run @param stepSeconds - estimated seconds per arm and round */

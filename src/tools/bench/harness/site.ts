@@ -123,12 +123,8 @@ export class BenchSite {
 
   /** Changes links, addresses and routes of a namespace. */
   control<T>(namespace: string, change: (control: LinkControl) => T): T {
-    const control = new LinkControl(this.shim, namespace)
-    try {
-      return change(control)
-    } finally {
-      control.close()
-    }
+    using control = new LinkControl(this.shim, namespace)
+    return change(control)
   }
 
   /**
@@ -149,5 +145,9 @@ export class BenchSite {
     for (const name of this.names)
       deleteNamespace(this.shim, name, isInside() ? this.directory : NETNS_DIRECTORY)
     for (const path of [this.directory, this.memory]) rmSync(path, { recursive: true, force: true })
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
   }
 }

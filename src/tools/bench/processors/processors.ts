@@ -20,7 +20,7 @@ import {
   type ScenarioOptions,
   type SuiteReport,
 } from '../harness/scenario-run.ts'
-import { BenchSite, requirePrivileges } from '../harness/site.ts'
+import { BenchSite } from '../harness/site.ts'
 import { requireWrk, runWrk } from '../http/wrk.ts'
 import { REQUEST_BYTES, type ServerKind, stepsFor } from './processors-work.ts'
 
@@ -164,21 +164,17 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const all = scenarios(stepsFor(WORK_US)).filter(({ name }) => hasExpress() || name !== 'express')
   const chosen = chooseScenarios('processors', all, options.only)
   if (chosen.some(({ name }) => name !== 'compute')) requireWrk()
-  const site = new BenchSite(requirePrivileges())
-  try {
-    await buildPeers(options)
-    const measured = chosen.map(scenario => ({ ...scenario, keep: true, arms: scenario.arms(site) }))
-    const times = { rounds: 5, seconds: 1, warmupSeconds: 0.05, ...options }
-    return await reportScenarios(
-      'processors',
-      measured,
-      'the ends ran where the scheduler put them',
-      times.seconds + 1,
-      times,
-    )
-  } finally {
-    site.close()
-  }
+  using site = new BenchSite()
+  await buildPeers(options)
+  const measured = chosen.map(scenario => ({ ...scenario, keep: true, arms: scenario.arms(site) }))
+  const times = { rounds: 5, seconds: 1, warmupSeconds: 0.05, ...options }
+  return await reportScenarios(
+    'processors',
+    measured,
+    'the ends ran where the scheduler put them',
+    times.seconds + 1,
+    times,
+  )
 }
 
 export const scenarioNames = (): string[] => scenarios(1).map(({ name }) => name)

@@ -81,57 +81,50 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   await buildPeers(options)
   const { rivals, absent } = await findRivals(options)
   const machine = describeMachine()
-  const site = new BenchSite(shim)
-  try {
-    const { peerSite, node } = makeNode(site, 'node', JOINS, options.program)
-    const usualArm = (name: string, title: string, modules: readonly LinkKind[] = []): Arm => {
-      const usual = makeNode(site, name, false, options.program, modules)
-      const inside = { node: usual.node, counted: { window: [], pingpong: [] } }
-      return echoArm(name, title, usual.peerSite, [usual.node], plan, inside)
-    }
-    const { modules = ['plain', 'packet'] } = options
-    const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
-    const arms = [
-      ...othersOf(site, plan),
-      echoArm(
-        'node',
-        JOINS ? 'Putnext node, joining datagrams' : 'Putnext node, without joining',
-        peerSite,
-        [node],
-        plan,
-        {
-          node,
-          counted,
-        },
-      ),
-      usualArm('default', 'Putnext node, default settings'),
-      ...modules.map(kind => usualArm(kind, emptyTitle(kind), [kind])),
-      ...rivals.map(rival => asRival(deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS))),
-    ]
-    const { rounds, seconds, signal, onProgress } = plan
-    const failures: BenchGap[] = []
-    const times: MeasureOptions = {
-      rounds,
-      seconds,
-      warmupSeconds: WARMUP_SECONDS,
-      stepSeconds: 2 * (seconds + WARMUP_SECONDS),
-      decideSeconds: options.decideSeconds,
-      signal,
-      onProgress,
-      onFailure: gap => failures.push(gap),
-    }
-    const figures = await measure([{ name: 'udp', arms, keep: true, demands: UDP_DEMANDS }], times)
-    const last = lastNode(peerSite, node, plan)
-    const steady = { name: 'one node', arms: [last.arm], keep: true }
-    await measure([steady], {
-      ...times,
-      rounds: Math.min(rounds, ROUNDS_MIN),
-      stepSeconds: steadySeconds(plan),
-    })
-    return reportOf(plan, machine, arms, figures, { counted, ...last }, absent, failures)
-  } finally {
-    site.close()
+  using site = new BenchSite(shim)
+  const { peerSite, node } = makeNode(site, 'node', JOINS, options.program)
+  const usualArm = (name: string, title: string, modules: readonly LinkKind[] = []): Arm => {
+    const usual = makeNode(site, name, false, options.program, modules)
+    const inside = { node: usual.node, counted: { window: [], pingpong: [] } }
+    return echoArm(name, title, usual.peerSite, [usual.node], plan, inside)
   }
+  const { modules = ['plain', 'packet'] } = options
+  const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
+  const arms = [
+    ...othersOf(site, plan),
+    echoArm(
+      'node',
+      JOINS ? 'Putnext node, joining datagrams' : 'Putnext node, without joining',
+      peerSite,
+      [node],
+      plan,
+      { node, counted },
+    ),
+    usualArm('default', 'Putnext node, default settings'),
+    ...modules.map(kind => usualArm(kind, emptyTitle(kind), [kind])),
+    ...rivals.map(rival => asRival(deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS))),
+  ]
+  const { rounds, seconds, signal, onProgress } = plan
+  const failures: BenchGap[] = []
+  const times: MeasureOptions = {
+    rounds,
+    seconds,
+    warmupSeconds: WARMUP_SECONDS,
+    stepSeconds: 2 * (seconds + WARMUP_SECONDS),
+    decideSeconds: options.decideSeconds,
+    signal,
+    onProgress,
+    onFailure: gap => failures.push(gap),
+  }
+  const figures = await measure([{ name: 'udp', arms, keep: true, demands: UDP_DEMANDS }], times)
+  const last = lastNode(peerSite, node, plan)
+  const steady = { name: 'one node', arms: [last.arm], keep: true }
+  await measure([steady], {
+    ...times,
+    rounds: Math.min(rounds, ROUNDS_MIN),
+    stepSeconds: steadySeconds(plan),
+  })
+  return reportOf(plan, machine, arms, figures, { counted, ...last }, absent, failures)
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */

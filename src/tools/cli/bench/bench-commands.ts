@@ -1,6 +1,11 @@
 /** The benchmarks of the core; see {@link CommandSpec}. */
-import type { CommandSpec } from '../command.ts'
-import { CHECK, DECIDE, measuring, ROUNDS, scenarios, seconds } from './bench-options.ts'
+import type { CommandSpec, OptionSpec } from '../command.ts'
+import { CHECK, DECIDE, measuring, ROUNDS, scenarios, seconds, timingOptions } from './bench-options.ts'
+
+const INPROC: OptionSpec = {
+  type: 'flag',
+  summary: 'measure traffic between two Putnext stacks in one process, which needs no TUN device and no root',
+}
 
 const benchUdp: CommandSpec = {
   name: 'bench udp',
@@ -43,12 +48,7 @@ const benchUdp: CommandSpec = {
       fallback: '10000',
     },
     ipv6: { type: 'flag', short: '6', summary: 'use IPv6 instead of IPv4' },
-    inproc: {
-      type: 'flag',
-      summary:
-        'measure traffic between two Putnext stacks in one process, which needs no TUN device and no ' +
-        'root',
-    },
+    inproc: INPROC,
     decide: DECIDE,
     check: CHECK,
   },
@@ -86,12 +86,7 @@ const benchTcp: CommandSpec = {
     'The scenario "hold" needs 5 GB of memory, so it runs only if you name it.\n\n' +
     'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/tcp/tcp.ts'))],
-  options: {
-    rounds: ROUNDS,
-    seconds: seconds('1'),
-    decide: DECIDE,
-    check: CHECK,
-  },
+  options: timingOptions(seconds('1')),
   examples: [
     { command: 'bench tcp', text: 'Run every scenario except "hold" (needs root)' },
     {
@@ -110,7 +105,7 @@ const benchWireguard: CommandSpec = {
     'One end of the tunnel is a Putnext node. For comparison, the benchmark replaces that node ' +
     "with wireguard-go and the kernel's TCP. The benchmark needs root, wireguard-go and wg.\n\n" +
     'For the method, see docs/benchmarks.md.',
-  options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
+  options: timingOptions(seconds('2')),
   examples: [{ command: 'bench wireguard', text: 'Run the benchmark (needs root, takes about a minute)' }],
   load: measuring(() => import('../../bench/wireguard/wireguard.ts')),
 }
@@ -124,7 +119,7 @@ const benchWatch: CommandSpec = {
     "diagram of the node's modules, and once while that diagram is closed. The benchmark needs " +
     'root.\n\n' +
     'For the method, see docs/benchmarks.md.',
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('2'), decide: DECIDE, check: CHECK },
+  options: timingOptions(seconds('2')),
   examples: [{ command: 'bench watch', text: 'Run the benchmark (needs root, takes about a minute)' }],
   load: measuring(() => import('../../bench/watch/watch.ts')),
 }
@@ -141,7 +136,7 @@ const benchLink: CommandSpec = {
     '- packets: the error and loss of a delayed link at up to 200,000 packets a second\n\n' +
     'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/link/link.ts'))],
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
+  options: timingOptions(seconds('1')),
   examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about three minutes)' }],
   load: measuring(async features => {
     const link = await import('../../bench/link/link.ts')
@@ -165,7 +160,7 @@ const benchExec: CommandSpec = {
     '- start: the time that the tool needs to start a program\n\n' +
     'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/exec/exec.ts'))],
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
+  options: timingOptions(seconds('1')),
   examples: [{ command: 'bench exec', text: 'Run all scenarios (needs root, takes about four minutes)' }],
   load: measuring(() => import('../../bench/exec/exec.ts')),
 }
@@ -181,12 +176,7 @@ const benchHttp: CommandSpec = {
     'their package is installed.\n\n' +
     'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/http/http.ts'))],
-  options: {
-    rounds: { ...ROUNDS, fallback: '7' },
-    seconds: seconds('2'),
-    decide: DECIDE,
-    check: CHECK,
-  },
+  options: timingOptions(seconds('2'), '7'),
   examples: [
     { command: 'bench http', text: 'Run all scenarios (needs root, takes four to eight minutes)' },
     { command: 'bench http http1 --rounds 9', text: 'Run only the scenario http1, for nine rounds' },
@@ -208,7 +198,7 @@ const benchProcessors: CommandSpec = {
     '- express: an Express server, if Express is installed\n\n' +
     'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/processors/processors.ts'))],
-  options: { rounds: ROUNDS, seconds: seconds('1'), decide: DECIDE, check: CHECK },
+  options: timingOptions(seconds('1')),
   examples: [{ command: 'bench processors', text: 'Run all scenarios (needs root, takes about 90 seconds)' }],
   load: measuring(() => import('../../bench/processors/processors.ts')),
 }
@@ -222,19 +212,7 @@ const benchModules: CommandSpec = {
     'That measurement lasts five times as long as the others. ' +
     'The benchmark runs in one process and needs no device.\n\n' +
     'For the method, see docs/benchmarks.md.',
-  options: {
-    rounds: { ...ROUNDS, fallback: '7' },
-    seconds: {
-      type: 'number',
-      value: 'N',
-      min: 0.01,
-      max: 3_600,
-      summary: 'duration of each measurement, in seconds',
-      fallback: '0.2',
-    },
-    decide: DECIDE,
-    check: CHECK,
-  },
+  options: timingOptions({ ...seconds('0.2'), min: 0.01 }, '7'),
   examples: [{ command: 'bench modules', text: 'Run the benchmark (needs no root, takes about a minute)' }],
   load: measuring(() => import('../../bench/modules/modules.ts')),
 }
@@ -247,19 +225,7 @@ const benchFilter: CommandSpec = {
     'connection, which is checked against every rule. The benchmark runs in one process and needs no ' +
     'device.\n\n' +
     'For the method, see docs/benchmarks.md.',
-  options: {
-    rounds: { ...ROUNDS, fallback: '7' },
-    seconds: {
-      type: 'number',
-      value: 'N',
-      min: 0.01,
-      max: 3_600,
-      summary: 'duration of each measurement, in seconds',
-      fallback: '0.3',
-    },
-    decide: DECIDE,
-    check: CHECK,
-  },
+  options: timingOptions({ ...seconds('0.3'), min: 0.01 }, '7'),
   examples: [
     { command: 'bench filter', text: 'Run the benchmark (needs no root, takes less than a minute)' },
   ],
@@ -316,12 +282,7 @@ const benchCopies: CommandSpec = {
       type: 'flag',
       summary: 'finish within 90 seconds, by using fewer message sizes and shorter measurements',
     },
-    inproc: {
-      type: 'flag',
-      summary:
-        'measure traffic between two Putnext stacks in one process, which needs no TUN device and no ' +
-        'root',
-    },
+    inproc: INPROC,
     module: {
       type: 'string',
       short: 'm',

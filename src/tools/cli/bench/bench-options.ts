@@ -49,6 +49,11 @@ export function seconds(fallback: string): OptionSpec {
   }
 }
 
+/** The options that most benchmarks have. @param rounds - the default number of rounds, as shown in help */
+export function timingOptions(duration: OptionSpec, rounds = ROUNDS.fallback!): Record<string, OptionSpec> {
+  return { rounds: { ...ROUNDS, fallback: rounds }, seconds: duration, decide: DECIDE, check: CHECK }
+}
+
 /** Makes the `load` of a command that runs a benchmark and prints its report. */
 export function measuring(load: Measure): CommandSpec['load'] {
   return async () => (await import('./bench.ts')).bench(load)

@@ -1,8 +1,7 @@
 /** Declaration of `putnext exec`; see {@link CommandSpec}. */
 
-import type { CommandSpec, OptionSpec } from '../command.ts'
+import { type CommandSpec, type OptionSpec, STRICT_OPTION } from '../command.ts'
 import { PRESET_VALUES } from '../lab/impair-values.ts'
-import { STRICT_OPTION } from '../strict-option.ts'
 
 const one = (value: string, summary: string): OptionSpec => ({ type: 'string', value, summary })
 const many = (value: string, summary: string): OptionSpec => ({ ...one(value, summary), repeat: true })

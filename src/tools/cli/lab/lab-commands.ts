@@ -1,7 +1,6 @@
 /** Declarations of the `lab` commands; see {@link CommandSpec}. */
 
-import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
-import { STRICT_OPTION } from '../strict-option.ts'
+import { type ArgumentSpec, type CommandSpec, type OptionSpec, STRICT_OPTION } from '../command.ts'
 import { LAB_RECORD } from '../view/view-commands.ts'
 import { FAULT_FLAGS } from './fault-flags.ts'
 import { IMPAIR_VALUES } from './impair-values.ts'

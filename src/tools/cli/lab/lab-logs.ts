@@ -47,26 +47,21 @@ async function printLog(
   { args, out, signal }: Invocation,
   mayGrow = true,
 ): Promise<undefined> {
-  const file = await open(path, 'r')
-  try {
-    const reader = new LogReader(file)
-    const print = (line: string): void => out.record({ lab, node: name, line }, line)
-    const lines = reader.newLines()
-    const count = args.number('lines')
-    for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count)))
-      print(line)
-    let isFollowing = mayGrow && args.flag('follow')
-    while (isFollowing) {
-      // Ask before reading: a node writes its last lines just before `lab down` removes the log.
-      isFollowing = !signal.aborted && existsSync(path)
-      for (const line of reader.newLines()) print(line)
-      if (isFollowing) await changed(path, signal)
-    }
-    const last = reader.end()
-    if (last !== '') print(last)
-  } finally {
-    await file.close()
+  await using file = await open(path, 'r')
+  const reader = new LogReader(file)
+  const print = (line: string): void => out.record({ lab, node: name, line }, line)
+  const lines = reader.newLines()
+  const count = args.number('lines')
+  for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count))) print(line)
+  let isFollowing = mayGrow && args.flag('follow')
+  while (isFollowing) {
+    // Ask before reading: a node writes its last lines just before `lab down` removes the log.
+    isFollowing = !signal.aborted && existsSync(path)
+    for (const line of reader.newLines()) print(line)
+    if (isFollowing) await changed(path, signal)
   }
+  const last = reader.end()
+  if (last !== '') print(last)
 }
 
 /** Reads a growing file line by line. The file may hold any bytes, and a read may end within a character. */

@@ -1,17 +1,19 @@
 /** `putnext capture`: writes the packets of a node, of a point between its modules, or of a kernel's interface. */
 
 import { accessSync, constants, createWriteStream, statSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
 import { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { brokeOff, type PacketRecorder, type RecordingOptions } from '../../../lab/capture/recording.ts'
+import type { LabNode, Topology } from '../../../lab/topology/topology.ts'
 import { labNodeOf } from '../../../node/base/find-node.ts'
+import type { ControlClient } from '../../../node/control/client.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { openPrivateFile } from '../../../stack/host/file/private-file.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
 import type { CaptureTotals } from '../../../stack/module/capture/capture-recording.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { labOfNode } from '../remote/lab-of-node.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 export const capture: CommandRun = async invocation => {
@@ -138,4 +140,16 @@ function openedByFirstWrite(open: () => Writable): Writable {
       done(error)
     },
   })
+}
+
+/** @returns null unless the client talks to a node of a lab, in any mode */
+async function labOfNode(client: ControlClient): Promise<{ topology: Topology; node: LabNode } | null> {
+  const { knownLabs, LabDirectory } = await import('../../../lab/state/lab-directory.ts')
+  const socket = resolve(client.path)
+  const [lab, state] = [basename(dirname(socket)), dirname(dirname(socket))]
+  if (!knownLabs(state).includes(lab)) return null
+  const directory = new LabDirectory(lab, state)
+  const topology = directory.readTopology()
+  const node = topology?.nodes.find(({ name }) => directory.socket(name) === socket)
+  return topology && node ? { topology, node } : null
 }

@@ -2,8 +2,7 @@
 
 import { FAULT_POLICIES } from '../../../node/base/fault-policy.ts'
 import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
-import { type CommandSpec, NODE } from '../command.ts'
-import { STRICT_OPTION } from '../strict-option.ts'
+import { type CommandSpec, NODE, STRICT_OPTION } from '../command.ts'
 import { NODE_RUN_COMMAND } from './node-run-command.ts'
 
 const nodeStop: CommandSpec = {

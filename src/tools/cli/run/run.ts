@@ -8,6 +8,7 @@ import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { type EnrolledProgram, enrolProgram } from '../../../lab/state/outside-programs.ts'
 import { portPathBeside } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { closedNetworkWords, execErrno, serveDoor } from '../../../stack/host/closed-network.ts'
 import {
   clusterEnvironment,
   dropsPreload,
@@ -18,9 +19,8 @@ import {
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { runChild } from './child.ts'
+import { type ChildOptions, cannotRun, runChild } from './child.ts'
 import { isForNode, runAdvice } from './run-advice.ts'
-import { runClosed } from './run-closed.ts'
 
 export const run: CommandRun = async invocation => {
   const { args, out, signal, host } = invocation
@@ -74,4 +74,30 @@ async function labOf(socket: string): Promise<LabHandle | null> {
   const [name, state] = [basename(dirname(socket)), dirname(dirname(socket))]
   // Entering a lab needs no feature, and loading them would slow the start.
   return new LabDirectory(name, state).readTopology() === null ? null : await openLab([], name, state)
+}
+
+/**
+ * Runs the program in a closed network, so that only the node leads out of it.
+ * @returns its exit code @throws StackError if the network cannot be made, or the program cannot be run
+ */
+async function runClosed(command: readonly string[], options: ChildOptions): Promise<number> {
+  const errno = execErrno(command[0]!, process.env['PATH'])
+  if (errno !== null) throw cannotRun(command[0]!, errno)
+  const words = wordsOrAdvice()
+  const door = await serveDoor()
+  const env = { ...options.env, PUTNEXT_HOST_DOOR: door.path }
+  return runChild([...words, ...command], { ...options, env }).finally(door.close)
+}
+
+function wordsOrAdvice(): string[] {
+  try {
+    return closedNetworkWords()
+  } catch (cause) {
+    if (!(cause instanceof StackError)) throw cause
+    const flag = "add --host-network, with which programs other than Node.js use this machine's network"
+    throw new StackError(cause.code, cause.message, {
+      cause,
+      hint: cause.hint ? `${flag}; or ${cause.hint}` : flag,
+    })
+  }
 }

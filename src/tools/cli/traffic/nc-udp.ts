@@ -21,44 +21,22 @@ export const ncUdp: CommandRun = async invocation => {
   const stopWaiting = out.waiting(
     args.flag('listen') ? `waiting for datagrams to port ${port}` : 'waiting for an answer',
   )
-  const silence = new Silence(args.number('wait') ?? SILENCE_MS, () => socket.destroy())
+  /** Ends the command once stdin has ended and no datagram has arrived for a while. */
+  let silence: NodeJS.Timeout | undefined
   socket.on('error', () => {})
   const received = receive(invocation, socket, counts, () => {
     stopWaiting()
-    silence.broken()
+    silence?.refresh()
   })
   // Do not await stdin, which may never end. The command ends when the socket closes.
-  void send(invocation, socket, counts).then(() => silence.begin(args.flag('listen')))
+  void send(invocation, socket, counts).then(() => {
+    if (!args.flag('listen')) silence = setTimeout(() => socket.destroy(), args.number('wait') ?? SILENCE_MS)
+  })
   await received
   stopWaiting()
-  silence.end()
+  clearTimeout(silence)
   out.report({ port, ...counts })
   return EXIT_DONE
-}
-
-/** Ends the command once stdin has ended and no datagram has arrived for a while. */
-class Silence {
-  private timer: NodeJS.Timeout | null = null
-  private readonly milliseconds: number
-  private readonly onSilence: () => void
-
-  constructor(milliseconds: number, onSilence: () => void) {
-    this.milliseconds = milliseconds
-    this.onSilence = onSilence
-  }
-
-  /** @param listening - if true, never time out */
-  begin(listening: boolean): void {
-    if (!listening) this.timer = setTimeout(this.onSilence, this.milliseconds)
-  }
-
-  broken(): void {
-    this.timer?.refresh()
-  }
-
-  end(): void {
-    if (this.timer !== null) clearTimeout(this.timer)
-  }
 }
 
 async function queryOf(invocation: Invocation): Promise<Record<string, string | number>> {

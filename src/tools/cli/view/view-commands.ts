@@ -1,8 +1,7 @@
 /** Declarations of `view`, `connections` and `lab record`; see {@link CommandSpec}. */
 
-import type { CommandSpec, OptionSpec } from '../command.ts'
+import { type CommandSpec, type OptionSpec, STRICT_OPTION } from '../command.ts'
 import { SET_OPTION } from '../lab/set-option.ts'
-import { STRICT_OPTION } from '../strict-option.ts'
 import { PAGE_OPTIONS } from './page-options.ts'
 
 const RUN_OPTIONS: Readonly<Record<string, OptionSpec>> = {
