@@ -6,6 +6,8 @@
  * fields that all pieces share, and forgets by count instead of by time. A packet whose addresses or ports the node
  * rewrites is a new one.
  */
+
+import { RecentMap } from '../../stack/base/bounded-map.ts'
 import { IPPROTO_TCP, RST } from '../../stack/base/wire.ts'
 import { PacketCursor } from '../../stack/packet/reader.ts'
 
@@ -14,27 +16,12 @@ export const ARRIVALS_KEPT = 65_536
 /** Bytes of a frame's two addresses. */
 const MAC_BYTES = 12
 
-/** A map that keeps its last {@link ARRIVALS_KEPT} keys at least, and twice as many at most. */
-class RecentMap {
-  private young = new Map<string, number>()
-  private old = new Map<string, number>()
-
-  get(key: string): number | undefined {
-    return this.young.get(key) ?? this.old.get(key)
-  }
-
-  set(key: string, value: number): void {
-    if (this.young.size >= ARRIVALS_KEPT) [this.old, this.young] = [this.young, new Map()]
-    this.young.set(key, value)
-  }
-}
-
 export class SeenArrivals {
   private readonly cursor = new PacketCursor()
   /** The highest hop limit with which a packet of each key has arrived. */
-  private readonly hopLimits = new RecentMap()
+  private readonly hopLimits = new RecentMap<string, number>(ARRIVALS_KEPT)
   /** The link on which a frame with each pair of addresses has last arrived. */
-  private readonly links = new RecentMap()
+  private readonly links = new RecentMap<string, number>(ARRIVALS_KEPT)
   private readonly ownMacs = new Set<string>()
 
   /** Frames from this address are the node's own, even if a switch brings them back on another link. */

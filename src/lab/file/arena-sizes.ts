@@ -67,7 +67,6 @@ export function arenaKey(topology: Topology, node: string): { arena?: { size: nu
 
 /** In one process, a node gets as much as in namespaces, unless the network that it can reach is large. */
 export function arenaBytes(topology: Topology, node: string): number {
-  if (!shares.has(topology)) shares.set(topology, sharesOf(topology))
-  const share = shares.get(topology)!.get(node) ?? NETWORK_BYTES
+  const share = shares.getOrInsertComputed(topology, sharesOf).get(node) ?? NETWORK_BYTES
   return grown(topology, node, Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share)))
 }

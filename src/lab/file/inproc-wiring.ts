@@ -52,13 +52,11 @@ const wiresByNode = new WeakMap<readonly PlannedWire[], Map<string, PlannedWire[
 
 /** The wires of one node, in their order. A search of all wires for each node would be cubic in a segment's size. */
 export function wiresAt(wires: readonly PlannedWire[], node: string): readonly PlannedWire[] {
-  let byNode = wiresByNode.get(wires)
-  if (byNode === undefined) {
-    byNode = new Map()
-    for (const wire of wires)
-      for (const name of new Set(wire.nodes)) (byNode.get(name) ?? byNode.set(name, []).get(name)!).push(wire)
-    wiresByNode.set(wires, byNode)
-  }
+  const byNode = wiresByNode.getOrInsertComputed(wires, () => {
+    const lists = new Map<string, PlannedWire[]>()
+    for (const wire of wires) for (const name of new Set(wire.nodes)) lists.getOrInsert(name, []).push(wire)
+    return lists
+  })
   return byNode.get(node) ?? []
 }
 
@@ -66,12 +64,8 @@ const positionsByLink = new WeakMap<LabLink, Map<string, number>>()
 
 /** The index of a node among a link's ends. */
 function placeOn(link: LabLink, node: string): number {
-  let positions = positionsByLink.get(link)
-  if (positions === undefined) {
-    positions = new Map(link.ends.map((end, position) => [end.node, position] as const).reverse())
-    positionsByLink.set(link, positions)
-  }
-  return positions.get(node) ?? -1
+  const positions = () => new Map(link.ends.map((end, position) => [end.node, position] as const).reverse())
+  return positionsByLink.getOrInsertComputed(link, positions).get(node) ?? -1
 }
 
 /** A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires. */

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { declaredServices } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
-import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts'
+import type { LabMeaning } from '../../node/services/declaration.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
 import { DEFAULT_CALLERS } from '../../stack/socket/caller-gate.ts'
 import { cidrAddress } from '../topology/addressing.ts'
@@ -15,10 +15,6 @@ import { filtersForwardedTcp } from './filters-tcp.ts'
 
 type Services = LabNode['services']
 type Replace<Result = string> = (text: string, path: LabKeyPath) => Result
-
-/** Whether any of these services has `flag` set in its declaration. */
-export const anyService = (features: Features, services: Services, flag: keyof ServiceInfo): boolean =>
-  declaredServices(features).some(([name, info]) => info[flag] === true && Boolean(services[name]))
 
 /**
  * Copies a value, replacing each string whose key path matches `pattern`. Values of the wrong shape are reported later.

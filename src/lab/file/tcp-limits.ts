@@ -25,9 +25,8 @@ function windowsOf({ events = [] }: Topology): Map<string, number> {
 }
 
 function windowBytes(topology: Topology, { name, replace }: LabNode): number {
-  if (!windows.has(topology)) windows.set(topology, windowsOf(topology))
   // A user's own TCP takes no settings.
-  return replace?.tcp === undefined ? (windows.get(topology)!.get(name) ?? 0) : 0
+  return replace?.tcp === undefined ? (windows.getOrInsertComputed(topology, windowsOf).get(name) ?? 0) : 0
 }
 
 /** The node's key `tcp`, with the limits that follow from `window=`. The node derives the others itself. */

@@ -22,10 +22,8 @@ export interface FlowLimits {
 /** Finds the queues between two nodes. Of paths with equal costs, it includes all. */
 function pathFinder(topology: Topology, queues: readonly QueueHistory[]) {
   const paths = new Map<string, ShortestPaths>()
-  const cost = (from: string, to: string): number => {
-    if (!paths.has(from)) paths.set(from, new ShortestPaths(topology, from))
-    return paths.get(from)!.costs[nodeIndex(topology, to)]!
-  }
+  const cost = (from: string, to: string): number =>
+    paths.getOrInsertComputed(from, () => new ShortestPaths(topology, from)).costs[nodeIndex(topology, to)]!
   const links = new Map(topology.links.map(link => [link.name, link]))
   return (from: string, to: string): QueueHistory[] => {
     const isOnPath = (node: string): boolean => cost(from, node) + cost(to, node) === cost(from, to)

@@ -100,8 +100,7 @@ function keepInFlight(sender: Stream): void {
   if (far === null) return
   const lowestFirst = impairsOn(sender)
   if (lowestFirst.every(({ out }) => out.waiting.packets === 0)) return
-  const arrivals = arrivalsAt.get(far.stream) ?? new Arrivals(far)
-  arrivalsAt.set(far.stream, arrivals)
+  const arrivals = arrivalsAt.getOrInsertComputed(far.stream, () => new Arrivals(far))
   arrivals.take(lowestFirst, lowestFirst.length, far.stream.runtime.clock.now())
   arrivals.deliver()
 }

@@ -13,7 +13,6 @@ export const WHOLE_LAB = '(lab)'
 const ANSWER_MS = 60_000
 
 interface LabTimeouts {
-  readonly event?: string
   readonly answerMs?: number
   /** Ends the wait for a lab that is silent. */
   readonly signal?: AbortSignal

@@ -235,8 +235,7 @@ export class WireFaults {
     if (medium === null) return isNew && far ? waitForInFlight(instance.state, far.stream) : undefined
     if (there === null) instance.state.out.shareRate(medium)
     const member = `${wire.link.name} ${name}`
-    if (!this.fills.has(member)) this.fills.set(member, new SharedNumber())
-    instance.state.out.shareLimit(this.fills.get(member)!)
+    instance.state.out.shareLimit(this.fills.getOrInsertComputed(member, () => new SharedNumber()))
   }
 
   /**

@@ -42,8 +42,7 @@ export function applyTraffic(
       )
       for (const instance of link.kind === 'segment' ? instances : []) {
         const { only, direction } = instance.options
-        const [rate, fill] = shared.get(only!.name) ?? [new SharedNumber(), new SharedNumber()]
-        shared.set(only!.name, [rate, fill])
+        const [rate, fill] = shared.getOrInsert(only!.name, [new SharedNumber(), new SharedNumber()])
         const side = direction === 'in' ? instance.in : instance.out
         side.shareRate(rate)
         side.shareLimit(fill)

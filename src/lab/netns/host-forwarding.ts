@@ -4,7 +4,7 @@
  * directory. The last lab restores them.
  */
 import { readdirSync } from 'node:fs'
-import { StackError } from '../../stack/base/errors.ts'
+import { unless } from '../../node/base/attempt.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { getSysctl, setSysctl } from '../../stack/host/sysctl.ts'
 import { nft } from './nft.ts'
@@ -70,11 +70,4 @@ export function restoreForwarding(shim: Shim, former: FormerSettings): void {
 }
 
 /** An interface can disappear at any time. */
-function unlessGone<T>(act: () => T): T | null {
-  try {
-    return act()
-  } catch (error) {
-    if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
-    throw error
-  }
-}
+const unlessGone = <T>(act: () => T): T | undefined => unless('ERR_NOT_FOUND', act)

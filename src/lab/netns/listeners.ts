@@ -1,16 +1,11 @@
 /** Finds out whether a program listens, without a connection that it would notice. */
 import { readdirSync, readlinkSync } from 'node:fs'
+import { attempt } from '../../node/base/attempt.ts'
 import { guestSockets } from '../../node/gateway/faults/guest-resets.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 
 /** A process may end, or close a descriptor, at any time. */
-function unlessGone<T>(read: () => T[]): T[] {
-  try {
-    return read()
-  } catch {
-    return []
-  }
-}
+const unlessGone = <T>(read: () => T[]): T[] => attempt(read) ?? []
 
 function hasListener(pid: number, port: number): boolean {
   const listeners = unlessGone(() => guestSockets(pid)).flatMap(({ local, listenerInode }) =>

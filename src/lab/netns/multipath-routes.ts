@@ -18,8 +18,7 @@ const slotOf = ({ to, metric, message }: RouteInfo): string => `${to} ${metric} 
 
 /** The routes with several next hops among these entries. */
 export function multipathRoutes(entries: readonly RouteInfo[]): RouteHops[] {
-  const routes = new Map<string, RouteInfo[]>()
-  for (const entry of entries) routes.set(entry.message, [...(routes.get(entry.message) ?? []), entry])
+  const routes = Map.groupBy(entries, entry => entry.message)
   return [...routes.values()].filter(hops => hops.length > 1)
 }
 

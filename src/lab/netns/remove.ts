@@ -152,12 +152,8 @@ export async function removeLab(
 /** Lets shared processes leave their devices to the namespaces. */
 function announceRemoval(directory: LabDirectory): void {
   try {
-    const journal = new LabJournal(directory.journal)
-    try {
-      journal.write({ kind: 'removing' })
-    } finally {
-      journal.close()
-    }
+    using journal = new LabJournal(directory.journal)
+    journal.write({ kind: 'removing' })
   } catch {
     // The disk is full, or the lab is another user's. The processes then only end more slowly.
   }

@@ -5,7 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { resetKernelConnections } from '../../stack/host/netlink/socket-resets.ts'
 import { chosenConnections, type NodeTraffic, trafficName } from '../file/events/traffic.ts'
 import { isHere } from '../topology/placement.ts'
-import { processState } from './node-faults.ts'
+import { notRunning, processState } from './node-faults.ts'
 import type { RunningLab } from './running-lab.ts'
 import { CONNECTIONS_RESET, type TrafficRecord } from './traffic-journal.ts'
 
@@ -14,10 +14,7 @@ export async function resetConnectionsOf(lab: RunningLab, traffic: NodeTraffic):
   const { node } = traffic
   if (!isHere(lab.topology, node)) return
   const [state, isStack] = [processState(lab, node), lab.node(node).kind !== 'linux']
-  if (state === 'stopped' || state === 'dead')
-    throw new StackError('ERR_NOT_FOUND', `the node ${node} of ${lab.name} does not run`, {
-      hint: `start it with: putnext lab fault start ${lab.name}/${node}`,
-    })
+  if (state === 'stopped' || state === 'dead') throw notRunning(lab, node)
   if (state === 'paused' && isStack)
     throw new StackError('ERR_BUSY', `${node} is paused, and this fault acts in its stack`, {
       hint: `resume it first: putnext lab fault continue ${lab.name}/${node}`,

@@ -47,15 +47,9 @@ export const routeSlot = ({ to, metric }: AnyRoute): string => `${to} ${metric}`
 export const hopKey = (route: AnyRoute): string =>
   `${routeSlot(route)} ${route.type ?? `${route.via} ${route.device}`}`
 
-function bySlot<R extends KernelRoute>(entries: readonly R[]): Map<string, R[]> {
-  const slots = new Map<string, R[]>()
-  for (const entry of entries) slots.set(routeSlot(entry), [...(slots.get(routeSlot(entry)) ?? []), entry])
-  return slots
-}
-
 /** Makes one route of the entries that have the same slot. */
 export function joinHops(entries: readonly KernelRoute[]): KernelRoute[] {
-  return [...bySlot(entries).values()].map(equal => {
+  return [...Map.groupBy(entries, routeSlot).values()].map(equal => {
     if (equal.length === 1) return equal[0]!
     const { via: _, device: __, ...route } = equal[0]!
     return { ...route, hops: equal.map(({ via, device }) => ({ via: via!, device: device! })) }

@@ -72,12 +72,8 @@ export class RunningLab {
 
   /** Opens the lab's journal for writing, calls `act` with it, and closes it again. */
   record<T>(act: (journal: LabJournal) => T): T {
-    const journal = new LabJournal(this.directory.journal)
-    try {
-      return act(journal)
-    } finally {
-      journal.close()
-    }
+    using journal = new LabJournal(this.directory.journal)
+    return act(journal)
   }
 
   /**
@@ -130,12 +126,8 @@ export class RunningLab {
 
   /** Runs `act` with the links of a node's namespace, or of the fabric. */
   links<T>(node: string, act: (control: LinkControl) => T): T {
-    const control = new LinkControl(this.site.shim, this.namespacePath(node))
-    try {
-      return act(control)
-    } finally {
-      control.close()
-    }
+    using control = new LinkControl(this.site.shim, this.namespacePath(node))
+    return act(control)
   }
 }
 

@@ -9,6 +9,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { readSync, writeSync } from 'node:fs'
 import { connect, type LookupFunction } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { attempt } from '../../node/base/attempt.ts'
 import { onKernel } from '../../stack/base/on-kernel.ts'
 import { IPPROTO_UDP } from '../../stack/base/wire.ts'
 import { addressIn, freeSubnet } from '../../stack/host/guest/subnets.ts'
@@ -158,11 +159,7 @@ async function blockedOnTheWayBack(probing: Probing): Promise<string | null> {
 /** @returns the next packet of the device, or null if none waits */
 function readPacket(fd: number): Buffer | null {
   const packet = Buffer.alloc(1_500)
-  try {
-    return packet.subarray(0, readSync(fd, packet))
-  } catch {
-    return null
-  }
+  return attempt(() => packet.subarray(0, readSync(fd, packet))) ?? null
 }
 
 /** Returns a waiting datagram to its sender. Swapping addresses and ports keeps the checksums right. */

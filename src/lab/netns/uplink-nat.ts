@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { unless } from '../../node/base/attempt.ts'
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { addressIn, freeSubnet, SPARE_SUBNETS } from '../../stack/host/guest/subnets.ts'
@@ -156,9 +157,6 @@ export function removeNat(directory: LabDirectory, shim: Shim): void {
 
 /** A lab lacks the file if it, or the lab before it, was started by a release whose tables note no settings. */
 function bequeath(directory: LabDirectory, heir: Topology, former: string): void {
-  try {
-    writeFileSync(join(directory.path, '..', heir.name, TURNED_ON), former, { flag: 'wx' })
-  } catch (error) {
-    if (!['EEXIST', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
-  }
+  const path = join(directory.path, '..', heir.name, TURNED_ON)
+  unless(['EEXIST', 'ENOENT'], () => writeFileSync(path, former, { flag: 'wx' }))
 }

@@ -1,5 +1,6 @@
 /** The clock of a lab that plays its events in real time. Other processes can read it, given its 0 s. */
 
+import { alarmOrAbort } from '../../stack/base/delay.ts'
 import { sharedNowUs } from '../../stack/host/shared-clock.ts'
 
 /** Longest timer, in ms. Node's timers stand still while the machine is suspended, and this clock does not. */
@@ -37,14 +38,6 @@ export class PlayClock {
   /** Resolves at a time, or as soon as the signal is aborted. */
   async reach(us: number, signal: AbortSignal): Promise<void> {
     if (signal.aborted || this.nowUs() >= us) return
-    await new Promise<void>(resolve => {
-      const end = (): void => {
-        cancel()
-        signal.removeEventListener('abort', end)
-        resolve()
-      }
-      const cancel = this.at(us, end)
-      signal.addEventListener('abort', end)
-    })
+    await alarmOrAbort(ring => this.at(us, ring), signal)
   }
 }

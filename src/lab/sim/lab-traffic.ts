@@ -145,7 +145,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     const asked: Promise<void>[] = []
     for (let i = 0; i < count && missed.some(isSilent); i++) {
       for (const flow of missed.filter(isSilent)) asked.push(flow.ask())
-      await new Promise<void>(resolve => this.world.at(this.world.nowMs + everyMs, resolve))
+      await this.world.delay(everyMs)
     }
     await Promise.all(asked)
     return missed.filter(isSilent).map(({ from, to }) => `${from} to ${to}`)
@@ -212,7 +212,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     await Promise.all(this.asked)
     for (const { tally, from } of this.ordered)
       while (this.stage.lab.isRunning(from) && this.world.nowMs < tally.waitsUntilMs)
-        await new Promise<void>(resolve => this.world.at(this.world.nowMs + POLL_MS, resolve))
+        await this.world.delay(POLL_MS)
     for (const { requester } of this.flows.keys()) requester.close?.()
   }
 

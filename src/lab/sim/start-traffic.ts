@@ -64,11 +64,12 @@ export function noteStartTraffic(
   links: readonly LinkReport[],
 ): void {
   const bursts = new Map<string, Burst>()
-  const paths = new Map<string, Hop[]>()
+  const paths = new Map<string, readonly Hop[]>()
   const burstsOf = (from: string, to: string): Burst[] => {
-    const pair = `${from} ${to}`
-    if (!paths.has(pair)) paths.set(pair, [...new ShortestPaths(topology, from).hopsTo(to)])
-    return paths.get(pair)!.map(hop => {
+    const hops = paths.getOrInsertComputed(`${from} ${to}`, () =>
+      new ShortestPaths(topology, from).hopsTo(to),
+    )
+    return hops.map(hop => {
       const port = `${hop.link.name} ${hop.from.node}`
       return bursts.getOrInsertComputed(port, () => burstAt(topology, hop, links))
     })

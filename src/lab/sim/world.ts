@@ -109,13 +109,11 @@ export class World<Made extends Node = Node> {
    * @param seed - for a new machine; by default it follows from the order of creation
    */
   machine(name: string, seed = this.seed * 1_000 + this.machines.size): VirtualMachine {
-    let machine = this.machines.get(name)
-    if (machine === undefined) {
-      machine = new VirtualMachine(this.time, seed)
-      this.machines.set(name, machine)
+    return this.machines.getOrInsertComputed(name, () => {
+      const machine = new VirtualMachine(this.time, seed)
       this.processors.set(machine.clock, machine.processor)
-    }
-    return machine
+      return machine
+    })
   }
 
   /**

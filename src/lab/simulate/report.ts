@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { inspect } from 'node:util'
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
+import { attempt } from '../../node/base/attempt.ts'
 import { isFrameLine, splitTrace, traceFrames } from '../../stack/base/stack-trace.ts'
 import { forShell } from '../../stack/base/text/shell.ts'
 import { writePrivateFile } from '../../stack/host/file/private-file.ts'
@@ -31,11 +32,8 @@ export function saveRecording(directory: string, seed: number, id: string, text:
 }
 
 function headOf(path: string): string {
-  try {
-    return `${gunzipSync(readFileSync(path).subarray(0, 1_024), { finishFlush: constants.Z_SYNC_FLUSH })}`
-  } catch {
-    return ''
-  }
+  const options = { finishFlush: constants.Z_SYNC_FLUSH }
+  return attempt(() => gunzipSync(readFileSync(path).subarray(0, 1_024), options).toString()) ?? ''
 }
 
 /** Returns the last three lines of a log. A stack keeps only its first frame, so that its message shows. */

@@ -4,6 +4,7 @@
  */
 import { appendFileSync, closeSync, fstatSync, openSync, readSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { attempt } from '../../node/base/attempt.ts'
 import { ConnectionLabels, type NamedEnd } from '../../node/base/connection-names.ts'
 import type { LabDirectory } from './lab-directory.ts'
 
@@ -70,13 +71,9 @@ export class FlowNameReader {
 
   private newText(path: string): string {
     if (this.inode === 0) return ''
-    let fd: number
-    try {
-      fd = openSync(path, 'r')
-    } catch {
-      // It was replaced a moment ago, or the lab has gone down.
-      return ''
-    }
+    const fd = attempt(() => openSync(path, 'r'))
+    // It was replaced a moment ago, or the lab has gone down.
+    if (fd === undefined) return ''
     try {
       const { ino, size } = fstatSync(fd)
       const bytes = Buffer.alloc(ino === this.inode ? Math.max(0, size - this.offset) : 0)

@@ -73,25 +73,21 @@ export class JournalReplay<Entry, State extends { follow(entry: Entry): void }> 
     const last = this.remembered.get(path)
     if (last?.stamp === stamp) return last
     this.remembered.delete(path)
-    const lines = JournalLines.open<Entry>(path)
+    using lines = JournalLines.open<Entry>(path)
     if (lines === null) return null
-    try {
-      const { head, size } = lines
-      const own = last?.head === head && last.position <= size ? last : null
-      const isNear = size - (own?.position ?? 0) < CHECKPOINT_BYTES
-      const from = (isNear ? null : this.readCheckpoint(path, head)) ?? own
-      // Callers keep the earlier state.
-      const fields = Object.entries(from?.state ?? {}).map(([key, value]) => [key, copyOf(value)])
-      const state: State = Object.assign(this.empty(), Object.fromEntries(fields))
-      lines.position = from?.position ?? 0
-      for (const entry of lines.read()) state.follow(entry)
-      const replayed = { head, position: lines.position, state, stamp }
-      if (this.remembered.size >= REMEMBERED_MAX) this.remembered.delete([...this.remembered.keys()][0]!)
-      this.remembered.set(path, replayed)
-      return replayed
-    } finally {
-      lines.close()
-    }
+    const { head, size } = lines
+    const own = last?.head === head && last.position <= size ? last : null
+    const isNear = size - (own?.position ?? 0) < CHECKPOINT_BYTES
+    const from = (isNear ? null : this.readCheckpoint(path, head)) ?? own
+    // Callers keep the earlier state.
+    const fields = Object.entries(from?.state ?? {}).map(([key, value]) => [key, copyOf(value)])
+    const state: State = Object.assign(this.empty(), Object.fromEntries(fields))
+    lines.position = from?.position ?? 0
+    for (const entry of lines.read()) state.follow(entry)
+    const replayed = { head, position: lines.position, state, stamp }
+    if (this.remembered.size >= REMEMBERED_MAX) this.remembered.delete([...this.remembered.keys()][0]!)
+    this.remembered.set(path, replayed)
+    return replayed
   }
 
   private readCheckpoint(path: string, head: string): Replayed<object> | null {

@@ -1,5 +1,6 @@
 /** Reads the lines of a journal's file from an offset on, in pieces of a bounded size. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { attempt, unless } from '../../node/base/attempt.ts'
 
 const LINE_FEED = 0x0a
 const CHUNK_BYTES = 256 * 1_024
@@ -8,12 +9,8 @@ const HEAD_BYTES = 160
 
 /** @returns null for a line torn by a crash; the object it announced was never created */
 function parseLine<Entry>(line: string): Entry | null {
-  try {
-    const entry = JSON.parse(line)
-    return typeof entry?.kind === 'string' ? entry : null
-  } catch {
-    return null
-  }
+  const entry = attempt(() => JSON.parse(line))
+  return typeof entry?.kind === 'string' ? entry : null
 }
 
 export class JournalLines<Entry> {
@@ -27,12 +24,7 @@ export class JournalLines<Entry> {
 
   /** @returns null if there is no such file */
   static open<Entry>(path: string): JournalLines<Entry> | null {
-    try {
-      return new JournalLines(path)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
-    }
+    return unless('ENOENT', () => new JournalLines<Entry>(path)) ?? null
   }
 
   get size(): number {
@@ -74,7 +66,7 @@ export class JournalLines<Entry> {
     }
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     closeSync(this.fd)
   }
 

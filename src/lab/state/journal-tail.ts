@@ -1,4 +1,6 @@
 /** Follows a lab's journal, and reads each entry only once. */
+
+import { unless } from '../../node/base/attempt.ts'
 import type { JournalEntry } from './journal.ts'
 import { JournalLines } from './journal-lines.ts'
 
@@ -13,12 +15,7 @@ export class JournalTail {
 
   /** @returns null if the lab is gone */
   static open(path: string, from: number | 'end'): JournalTail | null {
-    try {
-      return new JournalTail(path, from)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
-    }
+    return unless('ENOENT', () => new JournalTail(path, from)) ?? null
   }
 
   /** Offset of the next read, in bytes. */
@@ -37,6 +34,6 @@ export class JournalTail {
   }
 
   close(): void {
-    this.lines.close()
+    this.lines[Symbol.dispose]()
   }
 }

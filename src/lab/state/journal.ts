@@ -153,12 +153,8 @@ export class LabJournal {
  * @returns the entries in order, none if there is no such file
  */
 export function readJournal(path: string): JournalEntry[] {
-  const lines = JournalLines.open<JournalEntry>(path)
-  try {
-    return [...(lines?.read() ?? [])]
-  } finally {
-    lines?.close()
-  }
+  using lines = JournalLines.open<JournalEntry>(path)
+  return [...(lines?.read() ?? [])]
 }
 
 /** Identifies a process even after its process ID has been reused. */

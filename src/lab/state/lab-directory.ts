@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { attempt } from '../../node/base/attempt.ts'
 import { ORIGIN_FILE } from '../../node/base/lab-origin.ts'
 import { checkStateOwner, PORT_SUFFIX, stateDirectory } from '../../node/base/state-dir.ts'
 import { VERSION } from '../../node/base/version.ts'
@@ -56,13 +57,8 @@ function writeForPrograms(path: string, text: string): void {
 
 const isOwn = (path: string): boolean => existsSync(path) && lstatSync(path).uid === process.geteuid?.()
 
-function topologyIn(folder: string): Topology | null {
-  try {
-    return JSON.parse(readFileSync(join(folder, TOPOLOGY), 'utf8')) as Topology
-  } catch {
-    return null
-  }
-}
+const topologyIn = (folder: string): Topology | null =>
+  attempt(() => JSON.parse(readFileSync(join(folder, TOPOLOGY), 'utf8'))) ?? null
 
 /** The files of one lab. */
 export class LabDirectory {

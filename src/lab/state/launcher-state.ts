@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { attempt } from '../../node/base/attempt.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { LabDirectory } from './lab-directory.ts'
 
@@ -48,11 +49,7 @@ export function whyLabEnded(directory: LabDirectory): string | undefined {
 }
 
 export function readEnd(directory: LabDirectory): EndNote | undefined {
-  try {
-    return JSON.parse(readFileSync(notePath(directory), 'utf8'))
-  } catch {
-    return undefined
-  }
+  return attempt(() => JSON.parse(readFileSync(notePath(directory), 'utf8')))
 }
 
 export function forgetEnd(directory: LabDirectory): void {

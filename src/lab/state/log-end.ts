@@ -1,5 +1,6 @@
 /** Reads a lab's logs, always from their end. The old part of a long log is a hole; see native-shims/trim.c. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { unless } from '../../node/base/attempt.ts'
 
 /** The newest bytes that a lab keeps of one log, at least and at most. */
 export const LOG_BYTES_MIN = 256 * 1_024
@@ -33,13 +34,8 @@ export function readLog(fd: number, from = 0, maxBytes = LOG_BYTES_MAX): LogChun
 
 /** @returns the newest text of a log, or an empty one if there is no such file */
 export function logEnd(path: string, maxBytes = LOG_BYTES_MIN): string {
-  let fd: number
-  try {
-    fd = openSync(path, 'r')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
-    throw error
-  }
+  const fd = unless('ENOENT', () => openSync(path, 'r'))
+  if (fd === undefined) return ''
   try {
     return readLog(fd, 0, maxBytes).bytes.toString()
   } finally {

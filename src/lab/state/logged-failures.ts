@@ -1,15 +1,13 @@
 /** Reads a failure from the log of a process that can no longer be asked about it. */
 
 import { fileURLToPath } from 'node:url'
+import { attempt } from '../../node/base/attempt.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import { logEnd } from './log-end.ts'
 
 function lastMatch(directory: LabDirectory, name: string, pattern: RegExp): readonly (string | undefined)[] {
-  try {
-    return [...logEnd(directory.log(name)).matchAll(pattern)].at(-1) ?? []
-  } catch {
-    return []
-  }
+  const text = attempt(() => logEnd(directory.log(name))) ?? ''
+  return [...text.matchAll(pattern)].at(-1) ?? []
 }
 
 /** @returns the stall monitor's report, or null if there is none or the process has gone on since */

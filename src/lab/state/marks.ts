@@ -8,6 +8,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
+import { attempt } from '../../node/base/attempt.ts'
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
 import { spawnWatched, WAITER_VARIABLE, type WatchedProcess } from '../../stack/host/process/process-end.ts'
@@ -55,13 +56,8 @@ export function labMark(lab: string, id: string): string {
 /** @returns null if the text is no mark */
 export const labOfMark = (text: string): string | null => /^putnext:([^:]+):/.exec(text)?.[1] ?? null
 
-function readProc(pid: number, file: string): string | null {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, 'latin1')
-  } catch {
-    return null
-  }
-}
+const readProc = (pid: number, file: string): string | null =>
+  attempt(() => readFileSync(`/proc/${pid}/${file}`, 'latin1')) ?? null
 
 /** The state of the recorded process, as ps(1) abbreviates it. Null if it is gone, or its id was reused. */
 function stateOf({ pid, startTime }: ProcessRecord): string | null {

@@ -1,5 +1,6 @@
 /** The ports of the host that a lab's nodes have got. A lab file may leave the choice to the kernel. */
 import { readFileSync } from 'node:fs'
+import { attempt } from '../../node/base/attempt.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import type { LabNode, PortOnHost } from '../topology/topology.ts'
@@ -13,11 +14,9 @@ const keyOf = (at: PortOnHost): string => `${at.address} ${portText(at)}`
 /** A node's ports. Each 0 is replaced by the port that the node got last, if it has got one. */
 export function publishedPorts(directory: LabDirectory, { name, ports = [] }: LabNode): PortOnHost[] {
   if (ports.every(({ port }) => port !== 0)) return [...ports]
-  let chosen = new Map<string, number>()
-  try {
-    chosen = new Map(JSON.parse(readFileSync(directory.portFiles(name).chosen, 'utf8')) as Choice[])
-  } catch {}
-  return ports.map(at => ({ ...at, port: at.port || (chosen.get(keyOf(at)) ?? 0) }))
+  const file = directory.portFiles(name).chosen
+  const chosen = attempt(() => new Map(JSON.parse(readFileSync(file, 'utf8')) as Choice[]))
+  return ports.map(at => ({ ...at, port: at.port || (chosen?.get(keyOf(at)) ?? 0) }))
 }
 
 /** @param got - in the order of the node's `ports` */

@@ -1,5 +1,6 @@
 /** The relay's devices in the fabric: a TAP device for each tunnel, and the far devices of pairs. */
-import { unless } from '../../node/links/unless.ts'
+
+import { unless } from '../../node/base/attempt.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
 import { findPeer, isolatePort } from '../../stack/host/netlink/link-details.ts'

@@ -2,13 +2,11 @@
 import { readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
+import { attempt } from './attempt.ts'
 
 export function isFarNode(control: string): boolean {
-  try {
-    return JSON.parse(readFileSync(join(dirname(control), 'lab.json'), 'utf8')).machines.here === null
-  } catch {
-    return false
-  }
+  const lab = attempt(() => JSON.parse(readFileSync(join(dirname(control), 'lab.json'), 'utf8')))
+  return lab?.machines?.here === null
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` for a node on another machine, since IPC needs shared memory */

@@ -1,6 +1,7 @@
 /** The machine and the Slurm job in which a lab was started. Several of either may share one state directory. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { attempt } from './attempt.ts'
 
 export const ORIGIN_FILE = '.origin'
 
@@ -15,13 +16,8 @@ export interface LabOrigin {
 }
 
 /** @param folder - that of a lab @returns null if there is no such record */
-export function originOf(folder: string): LabOrigin | null {
-  try {
-    return JSON.parse(readFileSync(join(folder, ORIGIN_FILE), 'utf8'))
-  } catch {
-    return null
-  }
-}
+export const originOf = (folder: string): LabOrigin | null =>
+  attempt(() => JSON.parse(readFileSync(join(folder, ORIGIN_FILE), 'utf8'))) ?? null
 
 /** A command outside of any job may use every lab, so that a user can log in and look. */
 export const areOtherJobs = (one: string | undefined, other: string | undefined): boolean =>

@@ -6,6 +6,7 @@
  */
 
 import { setMaxListeners } from 'node:events'
+import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import type { StackError } from '../../stack/base/errors.ts'
 import type { LateReply } from '../network/late-replies.ts'
 import type { ControlContext } from './context.ts'
@@ -28,11 +29,10 @@ const UNFETCHED_MAX = { series: 256, replies: 4_096 }
 const unfetched = new WeakMap<object, Map<string, LateReply[]>>()
 
 function keepLate(node: object, name: string, reply: LateReply): void {
-  const all = unfetched.get(node) ?? new Map<string, LateReply[]>()
+  const all = unfetched.getOrInsertComputed(node, () => new BoundedMap(UNFETCHED_MAX.series))
   const replies = all.get(name) ?? []
   if (replies.length < UNFETCHED_MAX.replies) replies.push(reply)
-  unfetched.set(node, all.set(name, replies))
-  if (all.size > UNFETCHED_MAX.series) all.delete(all.keys().next().value!)
+  all.set(name, replies)
 }
 
 /** @returns the round-trip time in ms for each address, null where no answer came; then a series' late replies */

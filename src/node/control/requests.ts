@@ -8,11 +8,11 @@ import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../
 /** POST /ping */
 export const pingRequest = v.strictObject({
   address: text,
-  count: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(1_000_000)), 4),
+  count: v.optional(whole(1, 1_000_000), 4),
   intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
-  bytes: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_507)), 56),
+  bytes: v.optional(whole(0, 65_507), 56),
   timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 1_000),
-  ttl: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(255))),
+  ttl: v.optional(whole(1, 255)),
 })
 
 /** POST /reach */
@@ -35,12 +35,12 @@ export const configRequest = v.strictObject({
 export const udpRequest = v.strictObject({
   /** Destination address; absent for an endpoint that listens. */
   to: v.optional(text),
-  toPort: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))),
-  port: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0),
+  toPort: v.optional(whole(1, 65_535)),
+  port: v.optional(whole(0, 65_535), 0),
   address: v.optional(text),
 })
 
-const anyPort = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0)
+const anyPort = v.optional(whole(0, 65_535), 0)
 
 /**
  * Query parameters of GET /tcp, which upgrades to a byte stream. It connects, or accepts a connection that a listener

@@ -120,13 +120,11 @@ function take(node: Node, id: number): StreamSocket {
 }
 
 function waitingOf(node: Node): Waiting {
-  const known = untaken.get(node)
-  if (known !== undefined) return known
-  const text = `${UNTAKEN_MAX} connections wait for programs that listen through the control port (the limit); new ones are reset`
-  const limit = new ServiceLimit((name, what) => node.events.add('warn', name, what), 'listen.full', text)
-  const waiting = { sockets: new Map<number, Untaken>(), limit }
-  untaken.set(node, waiting)
-  return waiting
+  return untaken.getOrInsertComputed(node, () => {
+    const text = `${UNTAKEN_MAX} connections wait for programs that listen through the control port (the limit); new ones are reset`
+    const limit = new ServiceLimit((name, what) => node.events.add('warn', name, what), 'listen.full', text)
+    return { sockets: new Map(), limit }
+  })
 }
 
 /** Announces a connection. @returns its id, null if too many wait */

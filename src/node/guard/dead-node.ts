@@ -2,6 +2,7 @@
 import { close, statSync, writevSync } from 'node:fs'
 import { returnDevice } from '../../stack/host/device-loan.ts'
 import type { PortId, Shim } from '../../stack/host/shim.ts'
+import { attempt } from '../base/attempt.ts'
 import type { GuardPorts } from './guard-ports.ts'
 import type { GuardedConnection, GuardPlan } from './plan.ts'
 import { Responder } from './responder.ts'
@@ -23,13 +24,7 @@ export interface NodeRemains {
 }
 
 /** Tells a namespace from a later one with the same path. @returns null if there is none */
-function inodeOf(path: string): number | null {
-  try {
-    return statSync(path).ino
-  } catch {
-    return null
-  }
-}
+const inodeOf = (path: string): number | null => attempt(() => statSync(path).ino) ?? null
 
 export class DeadNode {
   private readonly io: GuardPorts

@@ -106,9 +106,7 @@ export class Responder {
     const known = new Map<string, Hop | null>()
     for (const connection of connections) {
       const { local, remote, ports, zone } = connection
-      const place = `${remote} ${zone}`
-      if (!known.has(place)) known.set(place, this.hopTo(connection))
-      const hop = known.get(place)
+      const hop = known.getOrInsertComputed(`${remote} ${zone}`, () => this.hopTo(connection))
       if (!hop) continue
       const peer = { ...connection, hop, probed: false }
       this.open.set(keyOf(local, remote, ports), peer)

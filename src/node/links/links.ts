@@ -8,6 +8,7 @@ import { pushable } from '../../stack/module/outbound.ts'
 import type { DriverInfo } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
+import { unless } from '../base/attempt.ts'
 import type { DeviceLinkConfig, LinkConfig, NodeConfig, WireLinkConfig } from '../config/config.ts'
 import { hasFrames } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
@@ -17,7 +18,6 @@ import type { Network } from '../network/network.ts'
 import { openDeviceLink, openEthernetLink, openPreparedLink } from './device-links.ts'
 import { keepLease } from './given-addresses.ts'
 import { always, ETHER, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
-import { unless } from './unless.ts'
 
 let wireguard: typeof import('./wireguard-link.ts') | null = null
 

@@ -7,9 +7,9 @@ import {
   parsePrefix,
 } from '../../stack/base/address/address.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { unless } from '../base/attempt.ts'
 import type { RouteConfig } from '../config/config.ts'
 import type { ChangingNode } from './take-over.ts'
-import { unless } from './unless.ts'
 
 type RoutedNode = ChangingNode & { readonly runtime: Runtime }
 

@@ -3,12 +3,12 @@
  * connections over unchanged links.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { unless } from '../base/attempt.ts'
 import type { EventLog } from '../base/event-log.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from '../config/config.ts'
 import { upperOf } from '../config/own-link.ts'
 import type { Network } from '../network/network.ts'
 import type { NodeLink } from './link.ts'
-import { unless } from './unless.ts'
 
 /** The members of `Node` that a change needs. */
 export interface ChangingNode {

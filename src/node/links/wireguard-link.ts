@@ -14,6 +14,7 @@ import type { NameServers } from '../../stack/inet/ether/link-configurer.ts'
 import { addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { Stream } from '../../stack/streams/stream.ts'
+import { attempt } from '../base/attempt.ts'
 import type { NodeConfigInput, WireguardLinkConfig } from '../config/schema.ts'
 import type { NodeLoop } from '../loop/loop.ts'
 
@@ -42,11 +43,8 @@ export function readLinkConf(
   const conf = parseConf(text, link.file, {
     addressFault: prefix => addressFault(prefix, false, true),
     readKeyFile(path) {
-      try {
-        return readTextFile(resolve(dirname(file), path.replaceAll('%i', basename(file, '.conf'))))
-      } catch {
-        return null
-      }
+      const named = resolve(dirname(file), path.replaceAll('%i', basename(file, '.conf')))
+      return attempt(() => readTextFile(named)) ?? null
     },
   })
   const refuse = (problem: string, hint: string): never => {

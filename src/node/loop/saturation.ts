@@ -1,4 +1,5 @@
 /** Decides whether a thread is saturated, and whether that keeps a link below its rate. */
+import type { PacedLink } from '../../stack/streams/health/pace.ts'
 
 /** Share of the time in which a saturated thread works or waits for a CPU. */
 const SATURATED_SHARE = 0.85
@@ -24,14 +25,8 @@ export const between = (a: ThreadTimes, b: ThreadTimes): ThreadTimes => ({
   polledUs: b.polledUs - a.polledUs,
 })
 
-/** A link's traffic in one period. */
-export interface LinkLoad {
-  readonly place: string
-  readonly rate: number
-  readonly packets: number
-  readonly bytes: number
-  readonly tcpSamples: number
-}
+/** A link's traffic in one period, where a `PacedLink` has its totals. */
+export type LinkLoad = PacedLink
 
 export const isHeavy = (packets: number, bytes: number, us: number): boolean =>
   packets * 1e6 >= HEAVY_PACKETS * us || bytes * 1e6 >= HEAVY_BYTES * us

@@ -2,15 +2,10 @@
 import { readFileSync } from 'node:fs'
 import { dirname, resolve, sep } from 'node:path'
 import { importedNames } from '../../stack/base/text/imports.ts'
+import { attempt } from '../base/attempt.ts'
 
-export function textOfFile(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    // The load reports a file that it cannot read.
-    return ''
-  }
-}
+/** Empty for a file that cannot be read, which the load reports. */
+export const textOfFile = (file: string): string => attempt(() => readFileSync(file, 'utf8')) ?? ''
 
 function importsOf(file: string): string[] {
   if (!/\.[cm]?[jt]s$/.test(file) || file.includes(`${sep}node_modules${sep}`)) return []

@@ -7,11 +7,10 @@
 import { formatAddress, isUnspecified, parseAddress } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { PortClaim, PortClaims, PortOwner } from '../../stack/transport/port-claims.ts'
+import { withLock } from '../tasks/lock.ts'
 
 /** Most listeners and UDP sockets with a port of their own choice, of all processors together. */
 export const CLAIMS_MAX = 65_536
-/** Longest wait for the lock, in ms. After it, the processor that has the lock must have ended. */
-const LOCK_MS = 2_000
 
 const LOCK = 0
 /** Word with the end of the rows that were ever used. */
@@ -170,14 +169,6 @@ export class PortTable implements PortClaims {
   }
 
   private locked<T>(work: () => T): T {
-    const { words } = this
-    while (Atomics.exchange(words, LOCK, 1) === 1)
-      if (Atomics.wait(words, LOCK, 1, LOCK_MS) === 'timed-out') break
-    try {
-      return work()
-    } finally {
-      Atomics.store(words, LOCK, 0)
-      Atomics.notify(words, LOCK)
-    }
+    return withLock(this.words, LOCK, work)
   }
 }

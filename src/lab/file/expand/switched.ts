@@ -104,15 +104,12 @@ const made = new WeakMap<Topology, Topology>()
 
 /** The lab as IP sees it: each group of connected switches is replaced by one segment, and lower links are gone. */
 export function asRouted(topology: Topology): Topology {
-  let routed = made.get(topology)
-  if (routed === undefined) {
+  return made.getOrInsertComputed(topology, () => {
     const switches = topology.nodes.filter(isSwitch).map(({ name }) => name)
     const links = topology.links.filter(({ upper }) => upper === undefined)
-    routed = links.length === topology.links.length ? topology : { ...topology, links }
-    if (switches.length > 0) routed = withoutSwitches(routed, switches)
-    made.set(topology, routed)
-  }
-  return routed
+    const routed = links.length === topology.links.length ? topology : { ...topology, links }
+    return switches.length > 0 ? withoutSwitches(routed, switches) : routed
+  })
 }
 
 function withoutSwitches(topology: Topology, switches: readonly string[]): Topology {

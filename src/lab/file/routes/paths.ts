@@ -46,14 +46,9 @@ const graphs = new WeakMap<Topology, readonly (readonly Exit[])[]>()
 
 /** @returns the exits of each node, by its index */
 function graphOf(topology: Topology): readonly (readonly Exit[])[] {
-  let graph = graphs.get(topology)
-  if (graph === undefined) {
-    graph = topology.nodes.map(({ name }, i) =>
-      linksOf(topology, name).map(link => exitOf(topology, link, i)),
-    )
-    graphs.set(topology, graph)
-  }
-  return graph
+  return graphs.getOrInsertComputed(topology, () =>
+    topology.nodes.map(({ name }, i) => linksOf(topology, name).map(link => exitOf(topology, link, i))),
+  )
 }
 
 /**

@@ -31,9 +31,8 @@ const carrier = new Socket({ fd: 3 })
 const stalls = new EndStalls(line => server.send(line))
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {
   const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
-  if (!portsOfHosts.has(host)) portsOfHosts.set(host, new Map())
   const context = {
-    datagramPorts: portsOfHosts.get(host)!,
+    datagramPorts: portsOfHosts.getOrInsert(host, new Map()),
     network,
     clock: stackClock(loop.runtime, nowUs),
     nameConnection: writeName.bind(null, host!),

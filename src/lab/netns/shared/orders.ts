@@ -72,12 +72,8 @@ export class PendingOrder {
     this.life = incarnation
     this.action = action
     this.answers = new JournalTail(directory.journal, 'end')
-    const journal = new LabJournal(directory.journal)
-    try {
-      sendOrder(journal, incarnation, action)
-    } finally {
-      journal.close()
-    }
+    using journal = new LabJournal(directory.journal)
+    sendOrder(journal, incarnation, action)
   }
 
   /**

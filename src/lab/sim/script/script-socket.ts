@@ -93,15 +93,6 @@ export class ScriptSocket {
     return this.phase === 'listening'
   }
 
-  get isConnecting(): boolean {
-    return this.phase === 'connecting'
-  }
-
-  /** A connection that is, or was, established. */
-  get isConnected(): boolean {
-    return this.phase === 'connected'
-  }
-
   private attach(connection: TcpConnection): void {
     this.connection = connection
     this.error = null

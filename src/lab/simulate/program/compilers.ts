@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join, parse } from 'node:path'
+import { attempt } from '../../../node/base/attempt.ts'
 import type { TransformedCode } from '../options.ts'
 import type { Untyped } from '../patches.ts'
 import { configAbove, isFile } from './tsconfig.ts'
@@ -114,13 +115,8 @@ function withEsbuild(esbuild: Untyped, { text, file, isModule, options }: Compil
 /** Compilers by package, in order of preference. */
 const COMPILERS = { typescript: withTypeScript, '@swc/core': withSwc, esbuild: withEsbuild }
 
-function isInstalled(name: string, file: string): boolean {
-  try {
-    return Boolean(createRequire(file).resolve(name))
-  } catch {
-    return false
-  }
-}
+const isInstalled = (name: string, file: string): boolean =>
+  Boolean(attempt(() => createRequire(file).resolve(name)))
 
 export const compilerFor = (file: string) =>
   Object.entries(COMPILERS).find(([name]) => isInstalled(name, file))

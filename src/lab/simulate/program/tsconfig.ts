@@ -2,6 +2,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path'
+import { attempt } from '../../../node/base/attempt.ts'
 import { decodeText } from '../../../stack/base/text/decode.ts'
 import { refuse } from '../options.ts'
 import type { Untyped } from '../patches.ts'
@@ -26,14 +27,9 @@ const WILDCARDS: Record<string, string> = { '**/': '(?:.*/)?', '*': '[^/]*', '?'
 /** Configurations by folder, and referenced ones by file. Each is read once in a process. */
 const configs = new Map<string, ProjectConfig>()
 
-export const isFile = (path: string): boolean => {
-  try {
-    return statSync(path, { throwIfNoEntry: false })?.isFile() === true
-  } catch {
-    // The path leads through a file.
-    return false
-  }
-}
+/** `statSync` throws if the path leads through a file. */
+export const isFile = (path: string): boolean =>
+  attempt(() => statSync(path, { throwIfNoEntry: false }))?.isFile() === true
 
 function parse(file: string, top: string): Untyped {
   const text = decodeText(readFileSync(file), file)

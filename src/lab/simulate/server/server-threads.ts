@@ -1,6 +1,7 @@
 /** Finds out from /proc when all threads of a real server sleep. */
 import { closeSync, constants, openSync, readdirSync, readFileSync, readSync } from 'node:fs'
-import { fileCalls, hasCode, type Identity, OWN_IDENTITY } from '../../../stack/host/file/calls.ts'
+import { unless } from '../../../node/base/attempt.ts'
+import { fileCalls, type Identity, OWN_IDENTITY } from '../../../stack/host/file/calls.ts'
 import type { ServerOwner } from './description.ts'
 
 interface Thread {
@@ -17,16 +18,6 @@ interface Thread {
 
 const buffer = Buffer.alloc(16_384)
 let hasWarned = false
-
-/** @returns `undefined` if `work` fails with one of the codes */
-function unless<T>(codes: readonly string[], work: () => T): T | undefined {
-  try {
-    return work()
-  } catch (error) {
-    if (hasCode(error, ...codes)) return undefined
-    throw error
-  }
-}
 
 /** A thread and its files can vanish at any time. */
 export const unlessEnded = <T>(work: () => T): T | undefined => unless(['ENOENT', 'ESRCH'], work)

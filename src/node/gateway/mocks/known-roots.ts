@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { attempt } from '../../base/attempt.ts'
 
 /** The system's roots on Debian, Fedora, openSUSE and Alpine. */
 export const SYSTEM_FILES = [
@@ -16,13 +17,8 @@ const CERTIFICATE = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----E
 const GIT_MS = 10_000
 
 /** The text of a regular file; empty for others, and if it cannot be read. */
-function readRegularFile(file: string): string {
-  try {
-    return statSync(file).isFile() ? readFileSync(file, 'utf8') : ''
-  } catch {
-    return ''
-  }
-}
+const readRegularFile = (file: string): string =>
+  attempt(() => (statSync(file).isFile() ? readFileSync(file, 'utf8') : '')) ?? ''
 
 /** The certificates in a file, as PEM. A key beside them is left out. */
 export const certificatesIn = (file: string): string[] => readRegularFile(file).match(CERTIFICATE) ?? []

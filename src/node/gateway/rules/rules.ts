@@ -120,17 +120,8 @@ function keyOf({ host }: DestinationRule): string {
   return host.length === addressBits(host.address.family) ? formatAddress(host.address) : PREFIXES
 }
 
-function indexOf(rules: readonly DestinationRule[]): RuleIndex {
-  let index = indexes.get(rules)
-  if (index !== undefined) return index
-  index = new Map()
-  for (const rule of rules) {
-    const key = keyOf(rule)
-    if (index.get(key)?.push(rule) === undefined) index.set(key, [rule])
-  }
-  indexes.set(rules, index)
-  return index
-}
+const indexOf = (rules: readonly DestinationRule[]): RuleIndex =>
+  indexes.getOrInsertComputed(rules, () => Map.groupBy(rules, rule => keyOf(rule)))
 
 type RuleTest = (rule: DestinationRule) => boolean
 

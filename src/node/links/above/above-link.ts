@@ -12,6 +12,7 @@ import { ephemeralRangeOf, KernelAbove } from '../../../stack/inet/above/kernel-
 import { type KernelView, kernelViewOf } from '../../../stack/inet/above/kernel-view.ts'
 import type { PortRange } from '../../../stack/transport/ephemeral-ports.ts'
 import { KERNEL_PORTS_BYTES } from '../../../stack/transport/kernel-ports.ts'
+import { unless } from '../../base/attempt.ts'
 import type { DeviceLinkConfig } from '../../config/config.ts'
 import type { InetNetwork } from '../../network/inet-network.ts'
 import type { Network } from '../../network/network.ts'
@@ -29,14 +30,8 @@ function rangeBeside({ first, last }: PortRange): PortRange {
   return below.last - below.first >= above.last - above.first ? below : above
 }
 
-function hasIpv6(shim: Shim, namespace: string, device: string): boolean {
-  try {
-    return getSysctl(shim, namespace, `net/ipv6/conf/${device}/disable_ipv6`) === '0'
-  } catch (error) {
-    if ((error as { code?: string }).code === 'ERR_NOT_FOUND') return false
-    throw error
-  }
-}
+const hasIpv6 = (shim: Shim, namespace: string, device: string): boolean =>
+  unless('ERR_NOT_FOUND', () => getSysctl(shim, namespace, `net/ipv6/conf/${device}/disable_ipv6`)) === '0'
 
 /** @param config - of a link that is attached @returns a function that ends it */
 export function putKernelAbove(network: Network, shim: Shim, config: DeviceLinkConfig): () => void {

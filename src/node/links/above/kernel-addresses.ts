@@ -5,7 +5,7 @@ import type { LinkControl } from '../../../stack/host/netlink/links.ts'
 import * as rt from '../../../stack/host/netlink/rtnetlink.ts'
 import { encodeLookupRule, type LookupRule } from '../../../stack/host/netlink/rules.ts'
 import type { KernelView, KernelWay } from '../../../stack/inet/above/kernel-view.ts'
-import { unless } from '../unless.ts'
+import { unless } from '../../base/attempt.ts'
 
 /** The rules for the node's addresses come before that of the table `local`, which has priority 0 at first. */
 const [OWN_PRIORITY, LOCAL_PRIORITY] = [1, 2]

@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { LinkControl } from '../../../stack/host/netlink/links.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
-import { unless } from '../unless.ts'
+import { unless } from '../../base/attempt.ts'
 
 const IN6_ADDR_GEN_MODE_NONE = 1
 

@@ -1,7 +1,5 @@
 /** The sockets by which a node keeps its ports from the kernel's programs, in memory that its processors share. */
-
-/** Longest wait for the lock, in ms. After it, the processor that has the lock must have ended. */
-const LOCK_MS = 2_000
+import { withLock } from '../../tasks/lock.ts'
 
 const LOCK = 0
 /** Word with the end of the rows that were ever used. */
@@ -63,14 +61,6 @@ export class PlaceholderTable {
 
   /** All calls that concern rows need the lock. */
   locked<T>(work: () => T): T {
-    const { words } = this
-    while (Atomics.exchange(words, LOCK, 1) === 1)
-      if (Atomics.wait(words, LOCK, 1, LOCK_MS) === 'timed-out') break
-    try {
-      return work()
-    } finally {
-      Atomics.store(words, LOCK, 0)
-      Atomics.notify(words, LOCK)
-    }
+    return withLock(this.words, LOCK, work)
   }
 }
