@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runFlows } from '../../src/lab/sim/share/flows.ts'
 import { Stacks, type StacksOptions } from '../../src/lab/sim/stacks.ts'
-import { watchEcn } from '../../src/node/control/iperf-warnings.ts'
+import { watchEcn } from '../../src/node/control/iperf.ts'
 import type { EndLine } from '../../src/node/services/iperf/lines.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'
 import { type AnyDiscipline, dropTail } from '../../src/stack/module/impair/discipline.ts'

@@ -6,7 +6,6 @@
  * fields that all pieces share, and forgets by count instead of by time. A packet whose addresses or ports the node
  * rewrites is a new one.
  */
-
 import { RecentMap } from '../../stack/base/bounded-map.ts'
 import { IPPROTO_TCP, RST } from '../../stack/base/wire.ts'
 import { PacketCursor } from '../../stack/packet/reader.ts'

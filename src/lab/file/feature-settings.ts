@@ -2,8 +2,7 @@
 
 import type * as v from 'valibot'
 import type { KeySet, NodeConfig } from '../../node/config/schema.ts'
-import type { Features } from '../../node/features.ts'
-import { perFeatures } from '../../node/features.ts'
+import { type Features, perFeatures } from '../../node/features.ts'
 import {
   type LabNodeKeys,
   type LabReading,

@@ -14,10 +14,15 @@ import type { LabLink, LabNode, LinkEnd, Topology } from '../topology/topology.t
 import { arenaBytes } from './arena-sizes.ts'
 import { isLargeSegment, mayDeferWires } from './deferring.ts'
 import { macOfEnd } from './end-mac.ts'
-import { endModules } from './end-modules.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
-import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
-import { driverKeys } from './own-links.ts'
+import {
+  driverKeys,
+  endModules,
+  inheritedConfig,
+  type NodeSockets,
+  nodeSeed,
+  tunnelLinks,
+} from './node-file.ts'
 import { carriesFrames, type WireFinder, wireRoutes } from './routes/wire-routes.ts'
 import { sourceKey } from './source-key.ts'
 

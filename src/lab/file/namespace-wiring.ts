@@ -12,11 +12,16 @@ import { type LabLink, type LabNode, type LinkEnd, linksOf, type Topology } from
 import { arenaKey } from './arena-sizes.ts'
 import { devicesOf } from './end-devices.ts'
 import { macOfEnd } from './end-mac.ts'
-import { endModules } from './end-modules.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
 import { hostsOf } from './hosts.ts'
-import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
-import { driverKeys } from './own-links.ts'
+import {
+  driverKeys,
+  endModules,
+  inheritedConfig,
+  type NodeSockets,
+  nodeSeed,
+  tunnelLinks,
+} from './node-file.ts'
 import { stackRoutes } from './routes/routes.ts'
 import { sourceKey } from './source-key.ts'
 import { outerBeside, UPLINK_OF_STACK, uplinkStack } from './stack-uplink.ts'

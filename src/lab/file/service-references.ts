@@ -11,7 +11,7 @@ import type { Complain, LabKeyPath } from '../topology/complaints.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import type { CopyInput } from './copies.ts'
 import { placeFeatures } from './feature-settings.ts'
-import { filtersForwardedTcp } from './filters-tcp.ts'
+import { filtersForwardedTcp } from './filters.ts'
 
 type Services = LabNode['services']
 type Replace<Result = string> = (text: string, path: LabKeyPath) => Result

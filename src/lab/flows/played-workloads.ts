@@ -3,14 +3,15 @@
 import type { Features } from '../../node/features.ts'
 import type { NoteDeviation } from '../../node/flows/channel-client.ts'
 import { FLOW_BYTES_MIN, LONG_FLOW_BYTES } from '../../node/flows/orders.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { meanBytes, planOf } from '../file/events/workload-plan.ts'
+import { workloadValues } from '../file/events/workload-values.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { FlowNames } from '../player/flow-names.ts'
 import type { TrafficReport } from '../player/requests.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 import { judgeData } from './altered-data.ts'
 import { noteDefaults } from './default-buffers.ts'
-import { addedDelayUs, warmedUpUs } from './event-times.ts'
 import { flowLimits } from './flow-limits.ts'
 import { type IperfFigures, type IperfReport, iperfReport } from './iperf-plan.ts'
 import { lateConnections } from './lateness.ts'
@@ -259,4 +260,22 @@ export class PlayedWorkloads {
     }
     return { ...plan, settings: { ...settings, datagramBytes } }
   }
+}
+
+/** The end of the latest warm-up; 0 without one. */
+function warmedUpUs({ events = [] }: Topology): number {
+  return events
+    .filter(({ action, options }) => action === 'flows' && 'warmup' in options)
+    .map(event => [event.atMs * 1_000, workloadValues(event).warmup!] as const)
+    .reduce((latest, [atUs, warmupUs]) => (warmupUs > 0 ? Math.max(latest, atUs + warmupUs) : latest), 0)
+}
+
+/** The longest delay that an event gives a link. */
+function addedDelayUs({ events = [] }: Topology): number {
+  return events
+    .filter(({ action, options }) => action === 'impair' && options['delay'])
+    .reduce(
+      (most, { options }) => Math.max(most, parseImpairOptions({ delay: options['delay'] }).out.delay),
+      0,
+    )
 }

@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path'
 import { checkAcceptedConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
 import type { Features } from '../../node/features.ts'
+import { LinkError, withContext } from '../../node/links/links.ts'
 import { takeOver } from '../../node/links/take-over.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
 import { resetTcp } from '../../node/network/reset-tcp.ts'
@@ -30,7 +31,7 @@ import { endingEvents, plainEvents } from '../file/events/plain-events.ts'
 import { chosenConnections, type NodeTraffic, readTraffic, trafficOfEvent } from '../file/events/traffic.ts'
 import { supervisorOf } from '../file/feature-settings.ts'
 import { hostsOf } from '../file/hosts.ts'
-import { inprocConfigOf, type PlannedWire, wiresOf } from '../file/inproc-wiring.ts'
+import { inprocConfigOf, type PlannedWire, wireLinkName, wiresOf } from '../file/inproc-wiring.ts'
 import { type InprocCertifier, type LifeListener, labCertifier, labHooks } from '../lab-feature.ts'
 import { HOST_REPLACED, refuseIgnored } from '../topology/ignored.ts'
 import type { ImpairInput } from '../topology/schema.ts'
@@ -41,7 +42,6 @@ import { LabWatch } from './lab-watch.ts'
 import { logEvents } from './log-events.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 import { setLinkPaused } from './paused-links.ts'
-import { withLocation } from './start-error.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
 
@@ -525,4 +525,15 @@ export class InprocLab {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
+}
+
+/**
+ * Says where a node failed to start. A stack knows neither that it is one of many, nor the lab's name for a link.
+ * @returns an error that also names the node and the lab's link; `error` itself unless a link failed to open
+ */
+function withLocation(error: unknown, node: string, wires: readonly PlannedWire[]): unknown {
+  if (!(error instanceof LinkError)) return error
+  const own = wires.filter(({ nodes }) => nodes.includes(node))
+  const wire = own.find(one => wireLinkName(one, node) === error.link)
+  return withContext(wire === undefined ? `node ${node}` : `node ${node} on ${wire.link.name}`, error)
 }

@@ -44,9 +44,8 @@ import {
   type PortOnHost,
   type Topology,
 } from '../topology/topology.ts'
-import { askFailedModules, type LabFailure } from './failed-modules.ts'
+import { askFailedModules, askQueueFaults, type LabFailure } from './failed-modules.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
-import { askQueueFaults } from './queue-faults.ts'
 import { askRouteDifferences, type RouteDifference, routeDifferenceLines } from './route-differences.ts'
 import { cableSilence, nodeSilence, sharedProblem } from './silence.ts'
 import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'

@@ -16,7 +16,15 @@ import type { PlayedLab } from '../play/play.ts'
 import { playedInProcess } from '../play/played-in-process.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import type { Topology } from '../topology/topology.ts'
-import type { HoldSteps } from './hold-steps.ts'
+
+/** The keeper's signal and callbacks for the function that starts and holds its lab. */
+export interface HoldSteps {
+  /** Aborts the start. */
+  readonly signal: AbortSignal
+  warn(text: string): void
+  /** Called when the lab is up. The lab is removed when the promise settles. */
+  use(lab: LabHandle): Promise<void>
+}
 
 export async function holdInNamespaces(
   features: Features,

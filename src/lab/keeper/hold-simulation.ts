@@ -11,7 +11,7 @@ import { Simulation } from '../sim/lab.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { refuseIgnored, withEvents } from '../topology/ignored.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
-import type { HoldSteps } from './hold-steps.ts'
+import type { HoldSteps } from './hold-in-real-time.ts'
 
 /** Virtual time between two checks for an abort, in ms. */
 const SLICE_MS = 1_000

@@ -6,8 +6,7 @@ import { reportStalls } from '../../stack/host/process/own-process.ts'
 import type { LabSource } from '../file/lab-file.ts'
 import { checkOwnOptions } from '../inspect/own-options.ts'
 import type { LabMode, Topology } from '../topology/topology.ts'
-import { holdAttached, holdInNamespaces, holdInProcess } from './hold-in-real-time.ts'
-import type { HoldSteps } from './hold-steps.ts'
+import { type HoldSteps, holdAttached, holdInNamespaces, holdInProcess } from './hold-in-real-time.ts'
 import { removeVersionFiles } from './version-files.ts'
 
 export interface HoldRequest {

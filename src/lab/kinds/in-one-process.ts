@@ -1,5 +1,4 @@
 /** A lab whose nodes all run in one process, in real time or as a paced simulation. */
-
 import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'

@@ -22,9 +22,8 @@ import { enterCommand } from '../netns/privileges.ts'
 import { MARK_VARIABLE } from '../state/marks.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import type { Topology } from '../topology/topology.ts'
-import { addressOfNode } from './addresses.ts'
 import type { LabHandle } from './lab-handle.ts'
-import { namedNode, socketsOf } from './lab-nodes.ts'
+import { addressOfNode, namedNode, socketsOf } from './lab-nodes.ts'
 
 /** The options of a lab's `forward`. */
 export interface LabForwardOptions {

@@ -1,12 +1,14 @@
-/** Finds the node that a caller of a lab names, and its control port. */
+/** Finds the node that a caller of a lab names, with its addresses and its control port. */
 
+import { isIP } from 'node:net'
 import { NoSuchNode } from '../../node/base/not-found.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { formerHostHint } from '../../stack/base/address/former-names.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import { cidrAddress } from '../topology/addressing.ts'
 import { isKernelHost } from '../topology/is-kernel-host.ts'
-import { findLink, type LabNode } from '../topology/topology.ts'
+import { findLink, type LabNode, type Topology } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
 
 /** @throws StackError `ERR_NOT_FOUND` */
@@ -45,3 +47,19 @@ export function socketsOf(lab: LabHandle, name: string, call: string): ControlCl
     hint: "start it with the mode 'inproc' or 'netns', or run the program with simulate() of putnext/simulate",
   })
 }
+
+/** Without a family, it prefers IPv4. */
+function pick(addresses: readonly string[], family: 4 | 6 | undefined, owner: string): string {
+  if (family !== undefined && family !== 4 && family !== 6)
+    throw new StackError('ERR_BAD_ARGUMENT', 'the family of an address must be 4 or 6')
+  const ofFamily = (wanted: number): string | undefined => addresses.find(one => isIP(one) === wanted)
+  const address = family === undefined ? (ofFamily(4) ?? ofFamily(6)) : ofFamily(family)
+  if (address !== undefined) return address
+  throw new StackError(
+    'ERR_NOT_FOUND',
+    `${owner} has no ${family === undefined ? '' : `IPv${family} `}address`,
+  )
+}
+
+export const addressOfNode = (topology: Topology, name: string, family?: 4 | 6): string =>
+  pick(namedNode({ name: topology.name, topology }, name).addresses.map(cidrAddress), family, name)

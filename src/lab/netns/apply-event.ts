@@ -25,13 +25,13 @@ import {
   startWithoutSpawned,
   untilPaused,
 } from './node-faults.ts'
+import { startTrimmer } from './node-process.ts'
 import { writePortFaults } from './port-faults.ts'
 import { updateTunnels } from './relay.ts'
 import { resetConnectionsOf } from './reset-connections.ts'
 import { routerState, startRouter } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 import { trafficFaults } from './traffic-journal.ts'
-import { startTrimmer } from './trimmer.ts'
 import { inTurn, type LabTurn } from './turns.ts'
 import { updateUplink } from './uplink.ts'
 import { hasGateway } from './uplink-gateway.ts'

@@ -1,5 +1,4 @@
 /** Follows a lab's journal, and reads each entry only once. */
-
 import { unless } from '../../node/base/attempt.ts'
 import type { JournalEntry } from './journal.ts'
 import { JournalLines } from './journal-lines.ts'

@@ -7,8 +7,14 @@ import { autopushEntrySchema } from '../../node/config/module-entry.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { driverEntrySchema, lowerSchema } from '../../node/config/own-link.ts'
 import { protocolsSchema, replaceSchema } from '../../node/config/replace.ts'
-import type { KeySet } from '../../node/config/schema.ts'
-import { dnsSchema, macSchema, processorsSchema, tcpSchema, withKeys } from '../../node/config/schema.ts'
+import {
+  dnsSchema,
+  type KeySet,
+  macSchema,
+  processorsSchema,
+  tcpSchema,
+  withKeys,
+} from '../../node/config/schema.ts'
 import { byName } from '../../node/services/options.ts'
 import { isPort, splitPortMapping } from '../../stack/base/address/port-mapping.ts'
 import { DEVIATION_KINDS } from '../../stack/base/verdict-rules.ts'

@@ -1,5 +1,4 @@
 /** The relay's devices in the fabric: a TAP device for each tunnel, and the far devices of pairs. */
-
 import { unless } from '../../node/base/attempt.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { orThrow } from '../../stack/host/host-error.ts'

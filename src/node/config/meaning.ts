@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
-import type { Features } from '../features.ts'
-import { hooksOf } from '../features.ts'
+import { type Features, hooksOf } from '../features.ts'
 import { CANNOT_VERIFY, isProtected, securityOf } from '../security.ts'
 import { markDefaultMtus } from './link-mtu.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'

@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import type { Features } from '../features.ts'
-import { hooksOf, perFeatures } from '../features.ts'
+import { type Features, hooksOf, perFeatures } from '../features.ts'
 import { app } from '../services/app/declaration.ts'
 import type { ServiceInfo, ServicePort } from '../services/declaration.ts'
 import { files } from '../services/files/declaration.ts'

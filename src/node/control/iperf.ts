@@ -1,11 +1,13 @@
 /** POST /iperf: a throughput test on the node's own stack, within its process, so that nothing but the stack is measured. */
 
 import { StackError } from '../../stack/base/errors.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { congestionControlsOf, controlOf } from '../../stack/transport/congestion/controls.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import { runClient } from '../services/iperf/client.ts'
 import { DATAGRAM_HEADER_BYTES } from '../services/iperf/datagram-header.ts'
 import { SECONDS_MAX } from '../services/iperf/limits.ts'
-import type { IperfLine } from '../services/iperf/lines.ts'
+import type { EndLine, IperfLine } from '../services/iperf/lines.ts'
 import {
   DATAGRAM_BYTES_MAX,
   TCP_BLOCK_BYTES,
@@ -16,7 +18,6 @@ import {
 import { IperfServer } from '../services/iperf/server.ts'
 import { TcpNetwork } from '../services/iperf/tcp-network.ts'
 import type { ControlContext } from './context.ts'
-import { watchEcn } from './iperf-warnings.ts'
 import type { IperfRequest } from './requests.ts'
 
 export async function postIperf({ node, body, response, signal }: ControlContext): Promise<void> {
@@ -99,5 +100,28 @@ function parametersOf(request: Extract<IperfRequest, { role: 'client' }>): TestP
     maxSegment: request.maxSegment,
     windowBytes: request.windowBytes,
     wideCounters: false,
+  }
+}
+
+/**
+ * Finds out whether the congestion control of a client's test had the ECN that it needs.
+ * Call this before the test. @returns a function that gives the warnings for its end
+ */
+export function watchEcn(runtime: Runtime): (end: EndLine) => string[] {
+  const missing = () =>
+    runtime.deviations.read().deviations.filter(({ kind }) => kind === 'skipped' || kind === 'late')
+  const before = new Map(missing().map(({ kind, place, count }) => [`${kind} ${place}`, count]))
+  return ({ streams, congestion: { own, remote } }) => {
+    const controls = congestionControlsOf(runtime)
+    const control = controlOf(own, controls)
+    if (control === undefined || !streams.some(({ sending }) => sending)) return []
+    const found = missing().find(
+      ({ kind, place, count }) => place === `tcp/${control.name}` && count !== before.get(`${kind} ${place}`),
+    )
+    if (found !== undefined) return [`the test was ${found.text}; ${found.remedy}`]
+    if (!control.exactEcn || remote === '' || controlOf(remote, controls)?.exactEcn) return []
+    return [
+      `${control.name} needs a receiver that echoes each ECN mark, but the server used ${remote}; give the server this control too`,
+    ]
   }
 }

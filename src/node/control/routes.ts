@@ -2,8 +2,7 @@
 
 import { anyAborted } from '../../stack/base/abort.ts'
 import { VERSION } from '../base/version.ts'
-import type { Features } from '../features.ts'
-import { hooksOf, perFeatures } from '../features.ts'
+import { type Features, hooksOf, perFeatures } from '../features.ts'
 import { nameServersOf } from '../links/name-servers.ts'
 import type { Node } from '../node.ts'
 import type { ReadingTopic } from '../processors/readings.ts'

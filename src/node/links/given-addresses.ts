@@ -1,5 +1,4 @@
 /** Links that get their addresses from a DHCP server or from routers: the wait for them, and the option `leaseFile`. */
-
 import { readFileSync, rmSync } from 'node:fs'
 import * as v from 'valibot'
 import { after, milliseconds } from '../../stack/base/time.ts'

@@ -5,8 +5,7 @@ import { captureModule } from '../../stack/module/capture/capture-file.ts'
 import { impairModule } from '../../stack/module/impair/impair.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'
-import type { Features } from '../features.ts'
-import { hooksOf } from '../features.ts'
+import { type Features, hooksOf } from '../features.ts'
 
 export interface ModuleHooks {
   /** Protocol modules that every node can push without loading a file. */

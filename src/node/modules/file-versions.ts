@@ -3,12 +3,11 @@
  * URL, and all its importers share it. A file gets a query only if it was edited, or imports a file that was.
  */
 import { readFileSync, realpathSync, statSync } from 'node:fs'
-import { createRequire, isBuiltin } from 'node:module'
+import { createRequire, isBuiltin, type ResolveHookSync, registerHooks } from 'node:module'
 import { dirname, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { MAIN_FILE, startedMs } from '../../stack/host/package-path.ts'
-import { importTogether } from './import-versions.ts'
 import { findModuleFile } from './module-path.ts'
 import { importNamed, wasImported } from './script-name.ts'
 
@@ -46,6 +45,9 @@ const laterUrls = new Set<string>()
 
 /** The files that the program itself had imported before a node was given them. */
 export const heldByProgram = new Set<string>()
+
+/** For the URL of each importing version: the URLs that replace plain ones. */
+const targets = new Map<string, ReadonlyMap<string, string>>()
 
 export const plainUrl = (real: string): string => pathToFileURL(real).href
 
@@ -174,4 +176,19 @@ export async function importCurrent(
   const version = versionOf(real, files, file => renamed.get(file) ?? plainUrl(file))
   onVersion(version)
   return importNamed(real, version.url)
+}
+
+const resolve: ResolveHookSync = (name, context, next) => {
+  const resolved = next(name, context)
+  const url = targets.get(context.parentURL ?? '')?.get(resolved.url)
+  return url === undefined ? resolved : { ...resolved, url }
+}
+
+/**
+ * Makes the `import` statements of a reloaded file reach the versions that were loaded with it.
+ * @param renamed - the new URL of each file that is loaded again, by its plain URL
+ */
+function importTogether(renamed: ReadonlyMap<string, string>): void {
+  if (targets.size === 0) registerHooks({ resolve })
+  for (const url of renamed.values()) targets.getOrInsert(url, renamed)
 }

@@ -1,7 +1,6 @@
 /** The links of a node of the kind "switch": they are ports, and IP sees none of them. */
 import { StackError } from '../../stack/base/errors.ts'
-import type { Switch } from '../../stack/inet/switch/module.ts'
-import { switchDriver } from '../../stack/inet/switch/module.ts'
+import { type Switch, switchDriver } from '../../stack/inet/switch/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 

@@ -5,10 +5,10 @@ import { roleMarks } from '../../stack/base/roles.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
+import { refuseLoneKeys, valuesInForce } from '../config/impair-entries.ts'
 import type { Features } from '../features.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { type CapturePoint, captureAt } from './capture-point.ts'
-import { refuseLoneChange } from './lone-change.ts'
 import { findStream, type StreamView } from './plumbing.ts'
 import type { CaptureRequest } from './requests.ts'
 import { IMPAIR, prepareStreamChange, type StreamChange } from './stream-change.ts'
@@ -74,3 +74,18 @@ export const startCapture = (
   openSink: () => CaptureSink,
 ): CapturePoint | Promise<CapturePoint> =>
   whole?.capture(request, openSink) ?? captureAt(findStream(runtime, request.stream), request, openSink)
+
+/**
+ * Refuses a change of a stream that gives `impair` a value which only modifies a missing one.
+ * The faults of a lab are exempt: it has checked them, and may add the missing value later.
+ * @throws StackError `ERR_BAD_CONFIG`
+ */
+function refuseLoneChange(runtime: Runtime, change: StreamChange): void {
+  if (change.op === 'faults') return refuseLoneKeys(change.impair)
+  if (!('options' in change) || ('fault' in change && change.fault)) return
+  if (change.op !== 'configure') return change.module === IMPAIR ? refuseLoneKeys(change.options) : undefined
+  const { info, state } = findStream(runtime, change.stream).find(change.module)
+  if (info.name !== IMPAIR) return
+  const { reset } = (change.options ?? {}) as { reset?: unknown }
+  refuseLoneKeys(change.options, String(reset) === 'true' ? {} : valuesInForce(info.describe!(state)))
+}

@@ -1,7 +1,6 @@
 /** The effects of the core's options, and the hiding of secrets. `OptionEffects` explains each effect. */
 
-import type { Features } from '../features.ts'
-import { hooksOf, perFeatures } from '../features.ts'
+import { type Features, hooksOf, perFeatures } from '../features.ts'
 import type { DeclarationHooks, OptionEffects } from './hooks.ts'
 
 type TreePath = readonly string[]

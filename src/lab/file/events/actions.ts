@@ -3,10 +3,8 @@
  * `InprocLab.play`, or by the simulation if they need virtual time.
  */
 
-import type { Features } from '../../../node/features.ts'
-import { perFeatures } from '../../../node/features.ts'
-import type { ActionRules, LabActions } from '../../lab-feature.ts'
-import { labHooks } from '../../lab-feature.ts'
+import { type Features, perFeatures } from '../../../node/features.ts'
+import { type ActionRules, type LabActions, labHooks } from '../../lab-feature.ts'
 import { checkTimeout } from '../../player/requests.ts'
 import type { LabAction, PartActions } from '../../topology/topology.ts'
 import { ANY, checkWorkload, FLOWS_OPTIONS, IPERF_OPTIONS, NAME } from './workload-options.ts'

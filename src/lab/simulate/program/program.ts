@@ -3,15 +3,19 @@ import fs from 'node:fs'
 import Module from 'node:module'
 import os from 'node:os'
 import { fileURLToPath } from 'node:url'
+import { getHeapStatistics } from 'node:v8'
+import { findCollector } from '../../../stack/memory/v8-flags.ts'
 import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import { freeParsersAtEnd, keepIncarnationAfterUpgrade } from '../internals.ts'
-import { patchOwnState } from '../isolation/own-state.ts'
+import { patchHooks } from '../isolation/hooks.ts'
+import { patchRegistries } from '../isolation/registries.ts'
+import { patchSettings } from '../isolation/settings.ts'
+import { patchTimeline } from '../isolation/timeline.ts'
 import type { LoaderHooks } from '../options.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { keepBuiltIns } from './built-ins.ts'
 import { correctCoverageAtExit } from './coverage.ts'
 import { divide, patchGlobals } from './globals.ts'
-import { checkHeap } from './heap.ts'
 import { IncarnationModules } from './modules.ts'
 import { type IncarnationOptions, makeConsole, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
@@ -106,4 +110,28 @@ export function patchPrograms(patches: Patches): void {
   patchRunnerCoverage(patches)
   patchOwnState(patches)
   keepBuiltIns(patches)
+}
+
+/** State that Node keeps once for a process, and that each host must have for itself. */
+function patchOwnState(patches: Patches): void {
+  patchHooks(patches)
+  patchRegistries(patches)
+  patchSettings(patches)
+  patchTimeline(patches)
+}
+
+function isFull(): boolean {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
+  return used > limit * 0.75
+}
+
+/**
+ * Stops a run whose programs are never freed, while there is still room for an error.
+ * @throws Error if live objects fill 75% of the heap
+ */
+function checkHeap(): void {
+  if (!isFull()) return
+  // V8 counts garbage as used, and may let it grow almost to the limit.
+  findCollector()?.({ type: 'major' })
+  if (isFull()) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
 }

@@ -1,14 +1,18 @@
 /** A node on the device of a guest, with its gateway. */
 
+import { readFileSync } from 'node:fs'
 import type { Verdict } from '../../../stack/base/verdict.ts'
+import type { Tun } from '../../../stack/driver/tun.ts'
 import { withLength } from '../../../stack/host/guest/subnets.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
+import type { Stream } from '../../../stack/streams/stream.ts'
 import type { FailedModule } from '../../base/failed-module.ts'
 import { controlSocketPath } from '../../base/state-dir.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { validNodeConfig } from '../../config/meaning.ts'
 import type { ControlPort } from '../../control/control.ts'
 import type { Features } from '../../features.ts'
+import type { NodeLoop } from '../../loop/loop.ts'
 import { Node, type NodeOptions } from '../../node.ts'
 import { EventPlayer } from '../faults/event-player.ts'
 import type { GatewayFault } from '../faults/fault-options.ts'
@@ -19,7 +23,6 @@ import { LinkLoopback } from '../loopback/loopback.ts'
 import { hostPortRules } from '../loopback/loopback-ports.ts'
 import type { MockRoot } from '../mocks/mock-root.ts'
 import type { GatewayOptions } from '../types.ts'
-import { watchGuestDrops } from './guest-drops.ts'
 
 /** Size of the arena, in MiB: four packets for each of 10,000 connections. Only the part in use takes memory. */
 const ARENA_MIB = 256
@@ -57,6 +60,9 @@ export interface GuestNode {
   /** Delivers the data that ended programs have sent, and closes all. */
   close(limitMs?: number): Promise<void>
 }
+
+/** Column of the dropped outgoing packets, after the interface's name. @see proc_net(5) */
+const TX_DROP_COLUMN = 11
 
 /** Only the report of a mistake needs the parser of YAML. */
 async function configOf(features: Features, options: GuestNodeOptions): Promise<NodeConfig> {
@@ -208,3 +214,16 @@ export const nodeCode = (features: Features) => ({
   startGuestNode: startGuestNode.bind(null, features),
 })
 export type NodeCode = ReturnType<typeof nodeCode>
+
+/**
+ * Finds the kernel's count of the packets that it dropped in front of a guest's device.
+ * An ordinary user cannot enter a guest's network, but can read the statistics of a process in it.
+ */
+function watchGuestDrops(loop: NodeLoop, stream: Stream, pid: number): void {
+  const { name } = (stream.driverState as Tun).device
+  loop.paceWatch?.watchDrops(stream, `link ${stream.name}`, () => {
+    const lines = readFileSync(`/proc/${pid}/net/dev`, 'latin1').split('\n')
+    const line = lines.find(one => one.trimStart().startsWith(`${name}:`))!
+    return Number(line.split(':')[1]!.trim().split(/\s+/)[TX_DROP_COLUMN])
+  })
+}

@@ -1,5 +1,7 @@
 /** Runs throughput tests on a node's own TCP and UDP, without copying on the data path. */
 import type { StackError } from '../../../stack/base/errors.ts'
+import { after, between, type Duration } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -29,7 +31,6 @@ import type {
   SenderFigures,
 } from './bulk.ts'
 import { IE_SET_BUFFER, IE_SET_CONGESTION, IE_SET_MSS, type Refusal } from './protocol.ts'
-import { stackTime } from './stack-time.ts'
 import { datagramOptions, listenForUdpFlows, openUdpFlow } from './udp-network.ts'
 
 const WINDOW_BYTES_MIN = 4_096
@@ -316,4 +317,21 @@ function settingsOf({ noDelay, maxSegment, windowBytes, congestion, trafficClass
 
 function clamp(value: number, min: number, max: number): number {
   return value === 0 ? 0 : Math.min(max, Math.max(min, value))
+}
+
+/** The time of a node's own stack, for throughput tests. */
+function stackTime({ clock, timers, wallMs, processorUsage }: Runtime): BulkTime {
+  // Read the wall clock only once: it may jump, and has only millisecond resolution.
+  const began = clock.now()
+  const beganUs = wallMs() * 1_000
+  return {
+    now: () => clock.now(),
+    epochUs: () => Math.round(beganUs + between(began, clock.now())),
+    after: (delay: Duration, callback) => {
+      const timer = new Timer(() => callback())
+      timers.arm(timer, after(clock.now(), delay))
+      return () => timers.cancel(timer)
+    },
+    processorUsage,
+  }
 }
