@@ -80,5 +80,5 @@ export async function runCable(features: Features, name: string, state: string):
   // If two commands start a cable at once, the second one ends here.
   await listenOnSocket(server, cableSocket(lab.directory))
   await ControlPort.open(node, { path: lab.directory.socket(FABRIC), onShutdown: () => process.exit() })
-  lab.record(journal => journal.write({ kind: 'cable', ...recordOf(process.pid)!, code }))
+  lab.record({ kind: 'cable', ...recordOf(process.pid)!, code })
 }

@@ -6,7 +6,6 @@ import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
 import type { Features } from '../../node/features.ts'
 import { checkModules } from '../../node/modules/check-modules.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
-import type { DriverUse } from '../../node/modules/own-driver.ts'
 import { endsHere, nodesHere } from '../topology/placement.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import { serviceFiles } from './service-references.ts'
@@ -17,12 +16,10 @@ const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: st
   ...(modulesAt?.[node] ?? []),
 ]
 
-/** The users' drivers that a node runs, keyed by their place. */
-const driversAt = (topology: Topology, node: string): Record<string, DriverUse> =>
-  Object.fromEntries(
-    linksOf(topology, node).flatMap(({ name, driver }) =>
-      driver ? [[`link ${name}`, { ...driverOf(driver.at[node] as DriverEntry), lower: driver.lower }]] : [],
-    ),
+/** The users' drivers that a node runs, each with the name of its link. */
+const driversAt = (topology: Topology, node: string) =>
+  linksOf(topology, node).flatMap(({ name, driver }) =>
+    driver ? { ...driverOf(driver.at[node] as DriverEntry), lower: driver.lower, name } : [],
   )
 
 const pushedInNode = ({ modules, autopush = {} }: LabNode): LabModule[] => [
@@ -42,7 +39,7 @@ export function moduleFilesOf(features: Features, topology: Topology): string[] 
   const names = [
     ...(topology.code?.load ?? []),
     ...nodes.flatMap(node => [...(node.load ?? []), ...serviceFiles(features, node)]),
-    ...nodes.flatMap(node => Object.values(driversAt(topology, node.name)).map(({ module }) => module)),
+    ...nodes.flatMap(node => driversAt(topology, node.name).map(({ module }) => module)),
     ...pushed.map(push => pushSpecOf(push).module),
   ]
   return [...new Set(names.filter(isAbsolute))]

@@ -1,6 +1,7 @@
 /** The UDP side of a forward. */
 import { createSocket, type RemoteInfo } from 'node:dgram'
 import { once } from 'node:events'
+import { attempt } from '../../node/base/attempt.ts'
 import { relayDatagrams } from '../../node/process/datagram-relay.ts'
 import { addressBytes } from '../../stack/base/address/address-bytes.ts'
 import { udpPortOwners } from '../../stack/host/netlink/socket-owners.ts'
@@ -11,12 +12,10 @@ import { type ForwardPlan, LOOKUP_DESCRIPTOR, PORT_DESCRIPTOR } from './plan.ts'
 
 /** Also admits a sender that has closed its socket, as those of metrics do. So no guarded service may be the target. */
 function isAdmitted({ address, port }: RemoteInfo, { user }: ForwardPlan): boolean {
-  try {
-    const owners = udpPortOwners(loadShim(), LOOKUP_DESCRIPTOR, { address: addressBytes(address), port })
-    return owners.every(owner => owner === user || isOwnUser(owner))
-  } catch {
-    return false
-  }
+  const owners = attempt(() =>
+    udpPortOwners(loadShim(), LOOKUP_DESCRIPTOR, { address: addressBytes(address), port }),
+  )
+  return owners?.every(owner => owner === user || isOwnUser(owner)) ?? false
 }
 
 export async function forwardUdp(sockets: ForwardSockets, plan: ForwardPlan): Promise<void> {

@@ -1,6 +1,7 @@
 /** Checks that a machine has the same code as the one that starts the lab. Other code would give other results. */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { attempt } from '../../node/base/attempt.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
@@ -12,12 +13,10 @@ export type FileDigests = Readonly<Record<string, string | null>>
 
 /** For the folder of Putnext's chunks, the names are enough: they contain hashes of the contents. */
 function digestOf(path: string): string | null {
-  try {
-    const content = statSync(path).isDirectory() ? readdirSync(path).sort().join() : readFileSync(path)
-    return createHash('sha256').update(content).digest('hex')
-  } catch {
-    return null
-  }
+  const content = attempt(() =>
+    statSync(path).isDirectory() ? readdirSync(path).sort().join() : readFileSync(path),
+  )
+  return content === undefined ? null : createHash('sha256').update(content).digest('hex')
 }
 
 export const digestsOf = (paths: readonly string[]): FileDigests =>

@@ -1,6 +1,6 @@
 /** Waits until a link that has come up carries packets. The kernel prepares it in the background. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { StackError } from '../../stack/base/errors.ts'
+import { unless } from '../../node/base/attempt.ts'
 import { getSysctl } from '../../stack/host/sysctl.ts'
 import { devicesOf } from '../file/end-devices.ts'
 import { portName } from '../file/kernel-objects.ts'
@@ -19,14 +19,10 @@ const [READY_MS, POLL_MS] = [5_000, 2]
  */
 function suspendDetection(lab: RunningLab, end: LinkEnd): () => void {
   const [path, setting] = [lab.namespacePath(end.node), `net/ipv6/conf/${end.interface}/accept_dad`]
-  try {
-    const before = Number(getSysctl(lab.site.shim, path, setting))
-    setIfThere(lab.site, path, setting, 0)
-    return () => void setIfThere(lab.site, path, setting, before)
-  } catch (error) {
-    if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return () => {}
-    throw error
-  }
+  const before = unless('ERR_NOT_FOUND', () => getSysctl(lab.site.shim, path, setting))
+  if (before === undefined) return () => {}
+  setIfThere(lab.site, path, setting, 0)
+  return () => void setIfThere(lab.site, path, setting, Number(before))
 }
 
 /** A device that is down or has no carrier is not waited for: another fault, a user or another machine decides that. */

@@ -15,10 +15,10 @@ export function deferIfPaused(lab: RunningLab, node: string, link: LabLink, more
   const summary = lab.summary()
   if (!summary.paused.has(node) || incarnationState(summary, node) !== 'paused') return false
   const value = { ...deferredAt(lab, node, link), ...more }
-  lab.record(journal => journal.write({ kind: 'fault', what: keyOf(node, link), value }))
+  lab.record({ kind: 'fault', what: keyOf(node, link), value })
   return true
 }
 
 export function endDeferral(lab: RunningLab, node: string, link: LabLink): void {
-  lab.record(journal => journal.write({ kind: 'fault', what: keyOf(node, link), value: undefined }))
+  lab.record({ kind: 'fault', what: keyOf(node, link), value: undefined })
 }

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { release } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
+import { attempt } from '../../node/base/attempt.ts'
 import { PortCongestion } from '../../stack/host/netlink/port-congestion.ts'
 import { procEnd } from '../../stack/host/proc-tcp.ts'
 import { getSysctl } from '../../stack/host/sysctl.ts'
@@ -43,14 +44,11 @@ interface HostClient<T> {
 
 /** True once iperf3 has both its connections to the server, for control and for data. */
 function isConnected(pid: number | undefined, address: string, port: number): boolean {
-  try {
-    const table = readIfExists(`/proc/${pid}/net/${address.includes(':') ? 'tcp6' : 'tcp'}`)
-    const wanted = ` ${procEnd({ address, port })} ${ESTABLISHED} `
-    return table.split('\n').filter(line => line.includes(wanted)).length >= 2
-  } catch {
-    // The process has just ended.
-    return false
-  }
+  // The process may have just ended.
+  const table =
+    attempt(() => readIfExists(`/proc/${pid}/net/${address.includes(':') ? 'tcp6' : 'tcp'}`)) ?? ''
+  const wanted = ` ${procEnd({ address, port })} ${ESTABLISHED} `
+  return table.split('\n').filter(line => line.includes(wanted)).length >= 2
 }
 
 /**

@@ -133,9 +133,7 @@ async function journalled(
   const write = (kind: 'applying' | 'fault', written: readonly ImpairStep[]): void => {
     for (const [value, from = ''] of written) {
       const what = `${IMPAIR_FAULT}${link.name} ${from}`.trimEnd()
-      lab.record(journal =>
-        journal.write(kind === 'fault' ? { kind, what, value } : { kind, what, value, us: hostNowUs() }),
-      )
+      lab.record(kind === 'fault' ? { kind, what, value } : { kind, what, value, us: hostNowUs() })
     }
   }
   write('applying', steps)

@@ -23,7 +23,7 @@ export async function changeTraffic(lab: RunningLab, traffic: NodeTraffic, event
   const isOwn = isHere(lab.topology, node)
   const isStack = lab.node(node).kind !== 'linux'
   const apply = async (value: unknown): Promise<void> => {
-    lab.record(journal => journal.write({ kind: 'fault', what, value, us: hostNowUs() }))
+    lab.record({ kind: 'fault', what, value, us: hostNowUs() })
     if (!isOwn) return
     if (!isStack) await updateCable(lab)
     else if (lab.process(node) !== null) await updateStack(lab, node)
@@ -46,7 +46,7 @@ export async function endTrafficOf(lab: RunningLab, leaving: readonly string[]):
     const { node, peer = node } = fault
     if (!leaving.includes(node) && !leaving.includes(peer)) continue
     const what = `${TRAFFIC_FAULT}${trafficName(fault)}`
-    lab.record(journal => journal.write({ kind: 'fault', what, value: undefined }))
+    lab.record({ kind: 'fault', what, value: undefined })
     if (!leaving.includes(node) && lab.node(node).kind !== 'linux' && lab.process(node) !== null)
       await updateStack(lab, node)
   }

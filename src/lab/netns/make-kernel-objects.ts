@@ -6,20 +6,10 @@ import { detectDuplicates, firstDevice, isOfHost, makeBridge, makePair, makePort
 import { makeOwnNamespace, type NamespaceSite, removeLink, removeNamespaces } from './namespaces.ts'
 
 function makeKernelObject(site: NamespaceSite, journal: LabJournal, piece: KernelObject): void {
-  switch (piece.kind) {
-    case 'namespace':
-      makeOwnNamespace(site, journal, piece)
-      break
-    case 'bridge':
-      makeBridge(site, journal, piece)
-      break
-    case 'port':
-      makePort(site, journal, piece)
-      break
-    case 'pair':
-      makePair(site, journal, piece)
-      break
-  }
+  if (piece.kind === 'namespace') makeOwnNamespace(site, journal, piece)
+  else if (piece.kind === 'bridge') makeBridge(site, journal, piece)
+  else if (piece.kind === 'port') makePort(site, journal, piece)
+  else makePair(site, journal, piece)
   journal.write({ kind: 'made', piece })
 }
 

@@ -18,6 +18,8 @@ const SHARE = 64
 /** Entries of a family for one neighbour: its address on the link, and the one from which it sends its requests. */
 const ENTRIES_A_NEIGHBOUR = 2
 
+type LabOnSite = Pick<LabProcessContext, 'site' | 'topology'>
+
 function exceedsShare(lab: Topology): boolean {
   let neighbours = 0
   for (const { ends } of lab.links) {
@@ -35,10 +37,7 @@ function linkLocal(mac: Uint8Array): Uint8Array {
 }
 
 /** The addresses under which an end appears in the tables of its neighbours. */
-function addressesOfEnd(
-  { site, topology }: Pick<LabProcessContext, 'site' | 'topology'>,
-  end: LinkEnd,
-): Uint8Array[] {
+function addressesOfEnd({ site, topology }: LabOnSite, end: LinkEnd): Uint8Array[] {
   const node = nodeOf(topology, end.node)
   const own = node.addresses.filter(address => familyOf(address) === 4)
   const addresses = [...new Set([...end.addresses, ...own].map(cidrAddress))].map(addressBytes)
@@ -60,10 +59,7 @@ const fixedAddresses = new WeakMap<Topology, Map<LinkEnd, Uint8Array[]>>()
  * Gives the kernel hosts among these nodes their entries. Call it again whenever the kernel has emptied an interface's
  * table: after the interface was down, or its MAC address was set.
  */
-export function reserveNeighbours(
-  context: Pick<LabProcessContext, 'site' | 'topology'>,
-  nodes: Iterable<string>,
-): void {
+export function reserveNeighbours(context: LabOnSite, nodes: Iterable<string>): void {
   const { topology } = context
   const hosts = [...new Set(nodes)].filter(
     name => isHere(topology, name) && nodeOf(topology, name).kind === 'linux',
@@ -73,7 +69,7 @@ export function reserveNeighbours(
 }
 
 /** Without `ethernet`, no result depends on ARP: a stack that is paused or dead is silent, as in the other modes. */
-function pinStacks({ site, topology }: Pick<LabProcessContext, 'site' | 'topology'>, host: string): void {
+function pinStacks({ site, topology }: LabOnSite, host: string): void {
   const entries = linksOf(topology, host).flatMap(({ ends }) => {
     const device = ends.find(({ node }) => node === host)!.interface
     return ends
@@ -92,16 +88,13 @@ function pinStacks({ site, topology }: Pick<LabProcessContext, 'site' | 'topolog
   )
 }
 
-function reserveInLargeLab(
-  context: Pick<LabProcessContext, 'site' | 'topology'>,
-  hosts: readonly string[],
-): void {
+function reserveInLargeLab(context: LabOnSite, hosts: readonly string[]): void {
   const lab = asRouted(context.topology)
   if (!exceedsShare(lab)) return
-  if (!fixedAddresses.has(lab)) fixedAddresses.set(lab, new Map())
+  const fixed = fixedAddresses.getOrInsert(lab, new Map())
   const current = new Map<LinkEnd, Uint8Array[]>()
   const addressesOf = (end: LinkEnd): Uint8Array[] => {
-    const known = nodeOf(lab, end.node).exec.length === 0 ? fixedAddresses.get(lab)! : current
+    const known = nodeOf(lab, end.node).exec.length === 0 ? fixed : current
     return known.getOrInsertComputed(end, () => addressesOfEnd(context, end))
   }
   for (const node of hosts) {

@@ -62,7 +62,7 @@ export async function reconfigure(
   refusePaused(lab, plan)
   checkOpenFiles(context, [...plan.summary.sharedProcesses.values()])
   await checkModuleFiles(features, topology, plan.starting)
-  const journal = new LabJournal(lab.directory.journal, options.onJournal)
+  using journal = new LabJournal(lab.directory.journal, options.onJournal)
   try {
     claimChange(lab, journal)
     await finish(journal, () => changeLab(lab, topology, plan, journal, options))
@@ -71,8 +71,6 @@ export async function reconfigure(
       `the lab ${lab.name} is incomplete: "lab status" shows details, and repeating this command continues the change`,
     )
     throw error
-  } finally {
-    journal.close()
   }
   const started = plan.starting.map(({ name }) => name)
   await startSpawned(lab.directory, started, options.signal)

@@ -27,5 +27,5 @@ export async function resetConnectionsOf(lab: RunningLab, traffic: NodeTraffic):
     fault: null,
     event: { action: 'reset-connections', targets: [trafficName(traffic)], options: {} },
   }
-  lab.record(journal => journal.write({ kind: 'fault', what: CONNECTIONS_RESET, value, us }))
+  lab.record({ kind: 'fault', what: CONNECTIONS_RESET, value, us })
 }

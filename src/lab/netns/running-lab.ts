@@ -8,7 +8,13 @@ import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
 import type { Shim } from '../../stack/host/shim.ts'
-import { type JournalSummary, LabJournal, type ProcessRecord, readSummary } from '../state/journal.ts'
+import {
+  type JournalEntry,
+  type JournalSummary,
+  LabJournal,
+  type ProcessRecord,
+  readSummary,
+} from '../state/journal.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, labMark } from '../state/marks.ts'
 import { incarnationOf, stateOfIncarnation } from '../state/node-incarnation.ts'
@@ -33,7 +39,6 @@ export class RunningLab {
   readonly directory: LabDirectory
   readonly topology: Topology
   readonly site: NamespaceSite
-  private readonly id: string
 
   /**
    * Opens the running lab with this name.
@@ -50,9 +55,8 @@ export class RunningLab {
     if (summary.id === null || !(summary.up || mayBeComing) || topology === null) throw notUp(this.directory)
     if (isInOneProcess(topology)) throw withoutNamespaces(name)
     if (isSpread(topology)) throw onOtherMachines(name)
-    this.id = summary.id
     this.topology = topology
-    const mark = labMark(name, this.id)
+    const mark = labMark(name, summary.id)
     this.site = { shim, directory: this.directory.namespaces(summary.holder !== null), mark }
   }
 
@@ -70,10 +74,10 @@ export class RunningLab {
     return readSummary(this.directory.journal)
   }
 
-  /** Opens the lab's journal for writing, calls `act` with it, and closes it again. */
-  record<T>(act: (journal: LabJournal) => T): T {
+  /** Adds an entry to the lab's journal. */
+  record(entry: JournalEntry): void {
     using journal = new LabJournal(this.directory.journal)
-    return act(journal)
+    journal.write(entry)
   }
 
   /**

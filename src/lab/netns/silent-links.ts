@@ -51,7 +51,7 @@ export function pinNeighbours(
     isHere(topology, end.node)
       ? lab.links(end.node, control => control.get(end.interface)).hardwareAddress
       : macBytes(macOfEnd(end)!)
-  const macOf = (end: LinkEnd): Uint8Array => macs.get(end) ?? macs.set(end, readMac(end)).get(end)!
+  const macOf = (end: LinkEnd): Uint8Array => macs.getOrInsertComputed(end, readMac)
   for (const end of hosts.filter(({ node }) => isHere(topology, node))) {
     const entries = hosts
       .filter(other => other !== end && isChosen(end, other))

@@ -8,36 +8,19 @@ import { type LabProcessContext, type StartedNode, startNode } from './node-proc
 import { SharedProcesses } from './shared/processes.ts'
 import { ownProcessReason } from './shared/sharing.ts'
 
-export class StackStarter {
-  private readonly context: LabProcessContext
-  private readonly summary: JournalSummary
-  private readonly shared: SharedProcesses
-
-  /** @param summary - the journal's state before the first start */
-  constructor(context: LabProcessContext, summary: JournalSummary) {
-    this.context = context
-    this.summary = summary
-    this.shared = new SharedProcesses(context, summary)
-  }
-
-  /**
-   * @param config - from `prepareNode`
-   * @param published - sockets from `openHostPorts`
-   */
-  start(
-    journal: LabJournal,
-    node: LabNode,
-    config: NodeConfigInput,
-    published: HostPorts['published'],
-  ): StartedNode {
-    const { context } = this
-    completeLog(context.directory, this.summary, node.name)
+/**
+ * @param summary - the journal's state before the first start
+ * @returns a function that starts a node with its file from `prepareNode`, and its sockets from `openHostPorts`
+ */
+export function stackStarter(context: LabProcessContext, journal: LabJournal, summary: JournalSummary) {
+  const { features, topology, directory } = context
+  const shared = new SharedProcesses(context, summary)
+  return (node: LabNode, config: NodeConfigInput, published: HostPorts['published']): StartedNode => {
+    completeLog(directory, summary, node.name)
     const reason =
-      context.topology.shareProcesses === undefined
-        ? undefined
-        : ownProcessReason(context.features, context.topology, node, config)
+      topology.shareProcesses === undefined ? undefined : ownProcessReason(features, topology, node, config)
     return reason === null
-      ? this.shared.start(journal, node)
+      ? shared.start(journal, node)
       : startNode(context, journal, node, published, reason)
   }
 }

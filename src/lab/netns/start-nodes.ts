@@ -27,7 +27,7 @@ import { reserveNeighbours } from './neighbours.ts'
 import { configOf, type LabProcessContext, nodeStart, prepareNode } from './node-process.ts'
 import { endUnused } from './shared/processes.ts'
 import { sharedProcessesMax, sharesProcess } from './shared/sharing.ts'
-import { StackStarter } from './stack-starter.ts'
+import { stackStarter } from './stack-starter.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -115,7 +115,7 @@ function stackStarts(
   { signal, healthTimeoutMs = HEALTH_TIMEOUT_MS }: ChosenStart,
   progress: LabProgress,
 ): (node: LabNode, hasStarted: () => void) => Promise<string> {
-  const starter = new StackStarter(context, readSummary(context.directory.journal))
+  const startStack = stackStarter(context, journal, readSummary(context.directory.journal))
   const ownMax = STARTS_PER_CPU * grantedCpus()
   const ownTurns = new Turns(ownMax)
   const turns = new Turns(Math.max(ownMax, STARTS_PER_SHARED_PROCESS * sharedProcessesMax(context.topology)))
@@ -123,7 +123,7 @@ function stackStarts(
   const start = async (node: LabNode, config: NodeConfigInput, hasStarted: () => void): Promise<string> => {
     signal?.throwIfAborted()
     const ports = await openHostPorts(context.directory, node)
-    const started = starter.start(journal, node, config, ports.published)
+    const started = startStack(node, config, ports.published)
     ports.close()
     hasStarted()
     progress.begin(node.name, `${node.name} to answer`)

@@ -109,7 +109,7 @@ export async function bringUp(
   while (!directory.claim(first, owner))
     if (await alreadyUp(features, directory, topology, options)) return 'already'
   forgetEnd(directory)
-  const journal = new LabJournal(directory.journal, options.onJournal)
+  using journal = new LabJournal(directory.journal, options.onJournal)
   try {
     options.onJournal?.(first)
     await makeLab(features, { directory, journal, id, topology }, options)
@@ -123,8 +123,6 @@ export async function bringUp(
     report('rolling back')
     await removeLab(features, directory, options.shim, report)
     throw failure
-  } finally {
-    journal.close()
   }
 }
 
@@ -141,58 +139,43 @@ export async function alreadyUp(
 ): Promise<boolean> {
   const summary = readSummary(directory.journal)
   const running = directory.readTopology()
-  if (summary.up && isSpread(running) && !isAlive(summary.owner!)) {
-    options.say?.(`removing what is left of an earlier ${topology.name} that has lost its launcher`)
-    await removeLab(features, directory, options.shim, options.say)
-    return false
-  }
-  if (summary.up && isOrphaned(summary)) {
-    options.say?.(`removing an earlier ${topology.name} whose program has died`)
+  const { name } = topology
+  const remove = async (what: string): Promise<false> => {
+    options.say?.(`removing ${what}`)
     await removeLab(features, directory, options.shim, options.say)
     return false
   }
   if (!summary.up) {
-    if (summary.owner !== null && isAlive(summary.owner)) {
-      throw new StackError(
-        'ERR_BUSY',
-        `the lab ${topology.name} is being brought up by process ${summary.owner.pid}`,
-      )
-    }
-    options.say?.(`removing what is left of an earlier ${topology.name} that did not come up`)
-    await removeLab(features, directory, options.shim, options.say)
-    return false
+    if (summary.owner !== null && isAlive(summary.owner))
+      throw new StackError('ERR_BUSY', `the lab ${name} is being brought up by process ${summary.owner.pid}`)
+    return await remove(`what is left of an earlier ${name} that did not come up`)
   }
+  if (isSpread(running) && !isAlive(summary.owner!))
+    return await remove(`what is left of an earlier ${name} that has lost its launcher`)
+  if (isOrphaned(summary)) return await remove(`an earlier ${name} whose program has died`)
   await refuseOldLab(directory, running)
   if (isSpread(running) || isSpread(topology))
     throw new StackError(
       'ERR_ALREADY',
-      `a lab ${topology.name} is up, from another file or with other machines or options`,
+      `a lab ${name} is up, from another file or with other machines or options`,
       {
-        hint: `"lab down ${topology.name}" removes it; --name gives this lab another name`,
+        hint: `"lab down ${name}" removes it; --name gives this lab another name`,
       },
     )
-  checkHolder(topology.name, summary.holder)
+  checkHolder(name, summary.holder)
   if (!summary.isWhole)
-    throw new StackError('ERR_ALREADY', `the lab ${topology.name} was only partly reconfigured`, {
-      hint: `"lab up --reconfigure" finishes the change; "lab down ${topology.name}" removes it`,
+    throw new StackError('ERR_ALREADY', `the lab ${name} was only partly reconfigured`, {
+      hint: `"lab up --reconfigure" finishes the change; "lab down ${name}" removes it`,
     })
   if (isDeepStrictEqual({ ...running, ignored: [] }, { ...topology, ignored: [] })) return true
   const unshared = { shareProcesses: 0, shareModules: false }
   if (isDeepStrictEqual({ ...running, ...unshared }, { ...topology, ...unshared }))
-    throw new StackError(
-      'ERR_ALREADY',
-      `the lab ${topology.name} is up, but shares its processes differently`,
-      {
-        hint: 'repeat the "shareProcesses", "shareModules" or --share-processes of its start; --reconfigure restarts its stacks',
-      },
-    )
-  throw new StackError(
-    'ERR_ALREADY',
-    `a lab ${topology.name} is up, from another file or another version of it`,
-    {
-      hint: `"lab up --reconfigure" changes it to match this file; "lab down ${topology.name}" removes it`,
-    },
-  )
+    throw new StackError('ERR_ALREADY', `the lab ${name} is up, but shares its processes differently`, {
+      hint: 'repeat the "shareProcesses", "shareModules" or --share-processes of its start; --reconfigure restarts its stacks',
+    })
+  throw new StackError('ERR_ALREADY', `a lab ${name} is up, from another file or another version of it`, {
+    hint: `"lab up --reconfigure" changes it to match this file; "lab down ${name}" removes it`,
+  })
 }
 
 interface Work {

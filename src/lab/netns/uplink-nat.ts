@@ -78,21 +78,16 @@ export function makeNat(
   const { device, host, node, table } = ends
   // A lab that ends once our interface exists leaves forwarding on for us, and takes its note of the settings along.
   const noted = formerSettings(site.shim)
-  const outside = new LinkControl(site.shim)
-  const inside = new LinkControl(site.shim, namespace)
-  try {
-    outside.createVeth(device, { name: UPLINK_DEVICE, namespace })
-    // The uplink carries only IPv4. With IPv6, a node could advertise itself as the host's router.
-    if (existsSync('/proc/sys/net/ipv6')) setSysctl(site.shim, '', `net.ipv6.conf.${device}.disable_ipv6`, 1)
-    outside.set(device, { alias: site.mark, up: true })
-    outside.addAddress(device, `${host}/30`)
-    inside.set(UPLINK_DEVICE, { alias: site.mark, up: true })
-    inside.addAddress(UPLINK_DEVICE, `${node}/30`)
-    inside.addRoute({ to: '0.0.0.0/0', via: host, device: UPLINK_DEVICE })
-  } finally {
-    outside.close()
-    inside.close()
-  }
+  using outside = new LinkControl(site.shim)
+  using inside = new LinkControl(site.shim, namespace)
+  outside.createVeth(device, { name: UPLINK_DEVICE, namespace })
+  // The uplink carries only IPv4. With IPv6, a node could advertise itself as the host's router.
+  if (existsSync('/proc/sys/net/ipv6')) setSysctl(site.shim, '', `net.ipv6.conf.${device}.disable_ipv6`, 1)
+  outside.set(device, { alias: site.mark, up: true })
+  outside.addAddress(device, `${host}/30`)
+  inside.set(UPLINK_DEVICE, { alias: site.mark, up: true })
+  inside.addAddress(UPLINK_DEVICE, `${node}/30`)
+  inside.addRoute({ to: '0.0.0.0/0', via: host, device: UPLINK_DEVICE })
   forwardOnHost(site.shim, directory, ends, formerSettings(site.shim) ?? noted)
   const rules = [UPLINK_DEVICE, UPLINK_RESOLVER.device].map(name => masquerade(table, `oifname "${name}"`))
   insideNamespace(site.shim, namespace, () => nft(rules.join('')))

@@ -4,7 +4,7 @@
  */
 import { appendFileSync, closeSync, fstatSync, openSync, readSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { attempt } from '../../node/base/attempt.ts'
+import { attempt, unless } from '../../node/base/attempt.ts'
 import { ConnectionLabels, type NamedEnd } from '../../node/base/connection-names.ts'
 import type { LabDirectory } from './lab-directory.ts'
 
@@ -21,13 +21,11 @@ export function flowNameWriter(directory: LabDirectory): (...line: NameLine) => 
   const path = fileOf(directory)
   let text = ''
   const write = (): void => {
-    try {
+    // Another command may have removed the lab.
+    unless('ENOENT', () => {
       appendFileSync(path, text)
       if (statSync(path).size > FILE_BYTES_MAX) renameSync(path, `${path}.old`)
-    } catch (error) {
-      // Another command may have removed the lab.
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    }
+    })
     text = ''
   }
   return (...line) => {

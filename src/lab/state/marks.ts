@@ -161,12 +161,7 @@ function isVisitor(pid: number, namespaces: ReadonlySet<string>): boolean {
 /** Signals the recorded process, but never another one that has reused its id. */
 export function signalProcess(record: ProcessRecord, signal: NodeJS.Signals): boolean {
   if (!isAlive(record)) return false
-  try {
-    process.kill(record.pid, signal)
-    return true
-  } catch {
-    return false
-  }
+  return attempt(() => process.kill(record.pid, signal)) === true
 }
 
 /** Searches for processes when a node pauses. The later ones find children that were forked meanwhile. */

@@ -1,6 +1,7 @@
 /** Names a full state directory as such. It shows in many ways: a failed write, a process that does not start. */
 import { statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { attempt } from '../../node/base/attempt.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 /** With less room than this, a lab cannot rely on writing its files, in bytes. */
@@ -20,13 +21,11 @@ function isNoSpace(error: unknown): boolean {
 }
 
 function isFull(state: string): boolean {
-  try {
-    const { blocks, bavail, bfree, bsize, files, ffree } = statfsSync(state)
-    const free = process.geteuid?.() === 0 ? bfree : bavail
-    return (blocks > 0 && free * bsize < FREE_BYTES_MIN) || (files > 0 && ffree === 0)
-  } catch {
-    return false
-  }
+  const stats = attempt(() => statfsSync(state))
+  if (stats === undefined) return false
+  const { blocks, bavail, bfree, bsize, files, ffree } = stats
+  const free = process.geteuid?.() === 0 ? bfree : bavail
+  return (blocks > 0 && free * bsize < FREE_BYTES_MIN) || (files > 0 && ffree === 0)
 }
 
 /** For a lab's status. */

@@ -1,5 +1,6 @@
 /** Allocates subnets from pools and host addresses from subnets. Addresses are text, both in and out. */
 
+import { attempt } from '../../node/base/attempt.ts'
 import {
   addressBytes,
   addressText,
@@ -160,12 +161,7 @@ export function findOverlap<T extends { readonly range: NumberedPrefix }>(all: r
 /** True for `10.0.0.1/24` and `fd00::1/64`: an address with its length. */
 export function isCidr(text: string): boolean {
   if (!text.includes('/')) return false
-  try {
-    prefixBytes(text)
-    return true
-  } catch {
-    return false
-  }
+  return attempt(() => prefixBytes(text)) !== undefined
 }
 
 /** Whether all host bits are zero, so that the text names a network instead of a host. */

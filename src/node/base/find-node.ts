@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import { attempt } from './attempt.ts'
 import { isFarNode, refuseFarAttach } from './far-node.ts'
 import { areOtherJobs, originOf } from './lab-origin.ts'
 import { NoSuchNode } from './not-found.ts'
@@ -50,12 +51,8 @@ const isNamed = (full: string, node: string): boolean => full === node || full.e
 
 /** The nodes in a lab's record. There are none unless the folder is that of a lab in namespaces. */
 function nodesInNamespaces(folder: string): Record<'name' | 'kind', string>[] {
-  try {
-    const { mode, nodes } = JSON.parse(readFileSync(join(folder, 'lab.json'), 'utf8'))
-    return mode === 'netns' ? [...nodes] : []
-  } catch {
-    return []
-  }
+  const lab = attempt(() => JSON.parse(readFileSync(join(folder, 'lab.json'), 'utf8')))
+  return lab?.mode === 'netns' && Array.isArray(lab.nodes) ? lab.nodes : []
 }
 
 /** The kernel hosts that NODE may mean, as `LAB/NODE`. They have no socket, but their lab's record lists them. */

@@ -19,6 +19,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { DeviceLoan, DeviceSettings } from '../../stack/host/device-loan.ts'
 import type { LinkControl } from '../../stack/host/netlink/links.ts'
 import type { KernelLink } from '../../stack/host/netlink/rtnetlink.ts'
+import { unless } from '../base/attempt.ts'
 import type { DeviceLinkConfig } from '../config/config.ts'
 import { setsMtu } from '../config/link-mtu.ts'
 import { prefixOf } from '../config/network.ts'
@@ -116,13 +117,11 @@ export function addAddressesAndRoutes(
   const present = kernel.addresses.length === 0 ? [] : control.addresses(device)
   for (const address of prefixesOf(kernel.addresses).map(prefix => formatPrefix(prefix))) {
     if (present.includes(address)) continue
-    try {
+    unless('ERR_ALREADY', () => {
       withAdvice(control, `address add ${address} dev ${device}`, () => control.addAddress(device, address))
       loan?.addedAddresses.push(address)
       wasMissing = true
-    } catch (error) {
-      if (!(error instanceof StackError && error.code === 'ERR_ALREADY')) throw error
-    }
+    })
   }
   for (const { to: written, via } of kernel.routes) {
     const to = prefixOf(written, via)

@@ -31,7 +31,7 @@ const OF_RUNNING_NODE = ['ether', 'bypass']
 /**
  * @param files - the node's `modules`
  * @param pushes - the modules to push, keyed by a location for messages, such as `link w0`
- * @param drivers - the users' drivers of links, keyed likewise
+ * @param drivers - the users' drivers, each with the name of its link
  * @returns the names of the protocols in the files
  * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as starting the node would
  */
@@ -42,7 +42,7 @@ export async function checkModules(
   directory: string,
   signing?: SigningConfig,
   processors: number | 'auto' = 1,
-  drivers: Readonly<Record<string, DriverUse>> = {},
+  drivers: readonly (DriverUse & { readonly name: string })[] = [],
 ): Promise<string[]> {
   const code = await trialCode(features, signing, directory)
   const registry = new Registry()
@@ -68,10 +68,10 @@ export async function checkModules(
   }
   for (const file of files) await load(file)
   const claims = new Map<string, LowerClaim[]>()
-  for (const [place, use] of Object.entries(drivers)) {
+  for (const use of drivers) {
     try {
       const module = await nameOfModule(use.module, { registry, directory, load })
-      const claim = claimOf(place.replace(/^link /, ''), use, findDriver(registry, { ...use, module }))
+      const claim = claimOf(use.name, use, findDriver(registry, { ...use, module }))
       for (const lower of use.lower) {
         const others = claims.get(lower) ?? []
         checkClaim(lower, claim, others)
@@ -80,7 +80,7 @@ export async function checkModules(
     } catch (error) {
       const known = error instanceof StackError ? error : undefined
       const more = { cause: error, ...(known?.hint && { hint: known.hint }) }
-      throw new StackError(known?.code ?? 'ERR_BAD_CONFIG', `${place}: ${thrownMessage(error)}`, more)
+      throw new StackError(known?.code ?? 'ERR_BAD_CONFIG', `link ${use.name}: ${thrownMessage(error)}`, more)
     }
   }
   const toName = Object.entries(pushes).map(

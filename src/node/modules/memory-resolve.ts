@@ -7,6 +7,7 @@
  * @see https://nodejs.org/api/modules.html#all-together
  */
 import { posix } from 'node:path'
+import { attempt } from '../base/attempt.ts'
 
 /** Contents by path from the package's folder. */
 export type FilesInMemory = ReadonlyMap<string, Uint8Array>
@@ -31,12 +32,8 @@ const isRecord = (value: unknown): value is Manifest =>
 /** @returns null if the folder has no package.json with an object in it */
 export function manifestIn(files: ResolvedFiles, folder: string): Manifest | null {
   const bytes = files.get(posix.join(folder, 'package.json'))
-  try {
-    const value: unknown = bytes && JSON.parse(new TextDecoder().decode(bytes))
-    return isRecord(value) ? value : null
-  } catch {
-    return null
-  }
+  const value: unknown = bytes && attempt(() => JSON.parse(new TextDecoder().decode(bytes)))
+  return isRecord(value) ? value : null
 }
 
 /** The file that an import of the package itself loads. @param part - a subpath, as `/fast` */

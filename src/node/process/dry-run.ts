@@ -23,9 +23,7 @@ export async function checkNodeFiles(
     ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
   ])
   if (config.filter !== undefined) await checkFilter(config.filter, directory)
-  const drivers = Object.fromEntries(
-    config.links.flatMap(link => (link.driver === 'own' ? [[`link ${link.name}`, link]] : [])),
-  )
+  const drivers = config.links.filter(link => link.driver === 'own')
   const { modules, signing, processors } = config
   checkProtocolNames(
     config,

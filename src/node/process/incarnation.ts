@@ -85,7 +85,15 @@ export async function runIncarnation(
     throw error
   })
   node.loop.hold()
-  const end = new Ending(given.signal, faults)
+  // A signal, a request, or an uncaught error that does not belong to a module ends the node.
+  const end = Promise.withResolvers<void>()
+  let uncaught: unknown = null
+  if (given.signal.aborted) end.resolve()
+  given.signal.addEventListener('abort', () => end.resolve(), { once: true })
+  faults.others = error => {
+    uncaught ??= error
+    end.resolve()
+  }
   let port: ControlPort | null = null
   // For an end without an orderly shutdown: a second signal, or one for a stalled node.
   const removeSockets = (): void => {
@@ -93,13 +101,13 @@ export async function runIncarnation(
   }
   process.once('exit', removeSockets)
   try {
-    port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
+    port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.resolve })
     tune?.()
     // A node whose services wait answers on its control port already.
     onStarted?.()
-    await Promise.race([node.serving(), end.wait])
+    await Promise.race([node.serving(), end.promise])
     await onReady(node)
-    await end.wait
+    await end.promise
   } finally {
     try {
       onEnding()
@@ -114,7 +122,7 @@ export async function runIncarnation(
     }
   }
   const report = await node.close()
-  const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
+  const fault = uncaught === null ? null : String((uncaught as Error).stack ?? uncaught)
   const { name, uptimeSeconds } = node
   return { name, uptimeSeconds, arenaWhole: report.arenaWhole, fault, leak: leakText(report) }
 }
@@ -134,25 +142,4 @@ function portPaths({ ipc, processors }: Node): string[] {
   if (ipc === null) return []
   const length = processors?.count ?? 1
   return Array.from({ length }, (_, index) => (index === 0 ? ipc.path : threadPortPath(ipc.path, index)))
-}
-
-/** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */
-class Ending {
-  readonly wait: Promise<void>
-  /** Requests shutdown. */
-  readonly ask: () => void
-  /** The uncaught error; null if there was none. */
-  fault: unknown = null
-
-  constructor(signal: AbortSignal, faults: Uncaught) {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    this.wait = promise
-    this.ask = resolve
-    if (signal.aborted) resolve()
-    signal.addEventListener('abort', () => resolve(), { once: true })
-    faults.others = error => {
-      this.fault ??= error
-      this.ask()
-    }
-  }
 }

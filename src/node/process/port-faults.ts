@@ -1,5 +1,6 @@
 /** The faults of a lab that a published port imitates, and the file through which the lab tells them to the port's process. */
 import { existsSync, readFileSync } from 'node:fs'
+import { attempt } from '../base/attempt.ts'
 
 /** Names the file, which has `PortFaults` by the port on the node. It exists only while some port has a fault. */
 export const PORT_FAULTS_VARIABLE = 'PUTNEXT_LAB_PORT_FAULTS'
@@ -22,10 +23,6 @@ const NO_FAULTS: PortFaults = { in: CLEAR_DIRECTION, out: CLEAR_DIRECTION }
 
 /** Looks at the file on each call, so that a fault is in effect once the lab has written it. */
 export function readPortFaults(file: string | undefined, port: number): PortFaults {
-  try {
-    if (file === undefined || !existsSync(file)) return NO_FAULTS
-    return JSON.parse(readFileSync(file, 'utf8'))[port] ?? NO_FAULTS
-  } catch {
-    return NO_FAULTS
-  }
+  if (file === undefined || !existsSync(file)) return NO_FAULTS
+  return attempt(() => JSON.parse(readFileSync(file, 'utf8'))[port]) ?? NO_FAULTS
 }

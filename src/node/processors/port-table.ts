@@ -83,7 +83,7 @@ export class PortTable implements PortClaims {
   }
 
   take(claim: PortClaim, open: (port: number) => number): () => void {
-    const row = this.locked(() => this.add(claim, open))
+    const row = withLock(this.words, LOCK, () => this.add(claim, open))
     return once(() => Atomics.sub(this.words, ROWS_AT + Atomics.exchange(this.words, row + SLOT, 0), 1))
   }
 
@@ -93,7 +93,7 @@ export class PortTable implements PortClaims {
 
   takeEphemeral(port: number): (() => void) | null {
     const { words } = this
-    return this.locked(() => {
+    return withLock(this.words, LOCK, () => {
       if (this.has('udp', port)) return null
       // Only the processor that has the port in its share writes this word.
       words[EPHEMERAL + port] = (words[EPHEMERAL + port]! | this.processor) + ONE_SOCKET
@@ -166,9 +166,5 @@ export class PortTable implements PortClaims {
     throw new StackError('ERR_NO_BUFFERS', `the threads of this node have ${CLAIMS_MAX} ports open`, {
       hint: 'close listeners or UDP sockets that you no longer need',
     })
-  }
-
-  private locked<T>(work: () => T): T {
-    return withLock(this.words, LOCK, work)
   }
 }

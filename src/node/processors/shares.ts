@@ -21,8 +21,7 @@ export class ShareCounts {
   /** @returns the processor with the fewest instances of this program, and among those with the fewest of all */
   add(name: string): number {
     const { totals } = this
-    const counts = this.programs.get(name) ?? totals.map(() => 0)
-    this.programs.set(name, counts)
+    const counts = this.programs.getOrInsertComputed(name, () => totals.map(() => 0))
     const [index] = [...totals.keys()].sort((a, b) => counts[a]! - counts[b]! || totals[a]! - totals[b]!)
     counts[index!]!++
     totals[index!]!++

@@ -40,7 +40,7 @@ export function updateHosts(lab: RunningLab, starting: ReadonlySet<string>): voi
   for (const node of lab.topology.nodes.filter(({ kind }) => kind === 'linux')) {
     const { name } = node
     if (starting.has(name) && (stopped.has(name) || paused.has(name)))
-      lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
+      lab.record({ kind: 'process', node: name, us: hostNowUs() })
     if (node.host !== undefined && newInterfaces.has(name)) setHostSysctls(lab.context, node)
   }
 }
@@ -111,7 +111,7 @@ export async function stopHost(
 ): Promise<void> {
   silence(lab, name, how === 'power-off')
   const action = how === 'kill' ? {} : { action: how }
-  lab.record(journal => journal.write({ kind: 'stopped', node: name, ...action, us: hostNowUs() }))
+  lab.record({ kind: 'stopped', node: name, ...action, us: hostNowUs() })
   await endPrograms(lab, name, how === 'stop')
   silence(lab, name, true)
 }
@@ -126,7 +126,7 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
     })
   await endPrograms(lab, name, false)
   silence(lab, name, false)
-  lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
+  lab.record({ kind: 'process', node: name, us: hostNowUs() })
   try {
     await startHost({ context: lab.context, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isAgain: true })
   } catch (error) {
@@ -135,7 +135,7 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
   }
   // Its commands may have emptied its table.
   reserveNeighbours(lab, [name])
-  lab.record(journal => journal.write({ kind: 'started', node: name, as: nodeStart(lab.features, node) }))
+  lab.record({ kind: 'started', node: name, as: nodeStart(lab.features, node) })
 }
 
 /** No program runs while the host is silent, since its sends would fail. */

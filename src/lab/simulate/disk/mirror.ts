@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { attempt } from '../../../node/base/attempt.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { Inode, Platter, type SyncRequest } from '../../sim/platter.ts'
 
@@ -71,16 +72,12 @@ interface NameStat {
 }
 
 export function statOf(path: string): NameStat | undefined {
-  try {
-    const stats = lstatSync(path, { throwIfNoEntry: false })
-    if (stats === undefined) return undefined
-    const rare = stats.isSymbolicLink() ? 'link' : 'other'
-    const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : rare
-    return { kind, size: stats.size, mode: stats.mode & 0o7777, ino: stats.ino, nlink: stats.nlink }
-  } catch {
-    // The program's own call reports a path that is too long, or leads through a file.
-    return undefined
-  }
+  // The program's own call reports a path that is too long, or leads through a file.
+  const stats = attempt(() => lstatSync(path, { throwIfNoEntry: false }))
+  if (stats === undefined) return undefined
+  const rare = stats.isSymbolicLink() ? 'link' : 'other'
+  const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : rare
+  return { kind, size: stats.size, mode: stats.mode & 0o7777, ino: stats.ino, nlink: stats.nlink }
 }
 
 /** Returns true for two names of one existing file. */

@@ -4,6 +4,7 @@ import { declareCounters, plainCounters, TALLY } from '../../../stack/base/count
 import { StackError } from '../../../stack/base/errors.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
+import { attempt } from '../../base/attempt.ts'
 import type { Node } from '../../node.ts'
 import { guestSockets } from '../faults/guest-resets.ts'
 import type { GatewayPart } from '../types.ts'
@@ -94,12 +95,9 @@ export class ServedPorts implements GatewayPart {
   }
 
   private guestListeners(): { address: string; port: number }[] {
-    try {
-      return guestSockets(this.pid).flatMap(({ local, listenerInode }) => (listenerInode ? local : []))
-    } catch {
-      // The process has ended.
-      return []
-    }
+    // The process may have ended.
+    const sockets = attempt(() => guestSockets(this.pid)) ?? []
+    return sockets.flatMap(({ local, listenerInode }) => (listenerInode ? local : []))
   }
 
   private listen(port: number, hasV6: boolean): void {

@@ -6,6 +6,7 @@ import { constants, type Dir, realpathSync, type Stats, statSync } from 'node:fs
 import { type FileHandle, open, opendir, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
+import { attempt } from '../../base/attempt.ts'
 
 /** The decoded segments of a path, or why the path is invalid. */
 type RequestPath =
@@ -47,11 +48,7 @@ export function readRequestPath(target: string): RequestPath {
 }
 
 function decode(part: string): string | null {
-  try {
-    return decodeURIComponent(part)
-  } catch {
-    return null
-  }
+  return attempt(() => decodeURIComponent(part)) ?? null
 }
 
 /** Returns a directory's path for a `Location` header. It never starts with `//`, which would name another host. */
