@@ -98,13 +98,9 @@ export class PacketError extends Error {
   override readonly name = 'PacketError'
 }
 
-const DIGITS = '0123456789abcdef'
-
 /** Formats the bytes from `start` up to, but not including, `end` as lower-case hexadecimal without separators. */
 export function toHex(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  let text = ''
-  for (let i = start; i < end; i++) text += DIGITS[bytes[i]! >> 4]! + DIGITS[bytes[i]! & 15]!
-  return text
+  return bytes.subarray(start, end).toHex()
 }
 
 /**
@@ -116,7 +112,5 @@ export function fromHex(text: string): Uint8Array {
   const digits = text.replace(/\s+/g, '')
   if (digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits))
     throw new PacketError('hex must be an even number of hexadecimal digits')
-  const bytes = new Uint8Array(digits.length / 2)
-  for (let i = 0; i < bytes.length; i++) bytes[i] = Number.parseInt(digits.slice(2 * i, 2 * i + 2), 16)
-  return bytes
+  return Uint8Array.fromHex(digits)
 }

@@ -226,8 +226,8 @@ export class Session {
   remove(fd: number): ScriptSocket {
     const socket = this.find(fd)
     this.sockets.delete(fd)
-    const [gone, left] = partition(this.pending, ({ call }) => call.fd === fd)
-    this.pending = left
+    const gone = this.pending.filter(({ call }) => call.fd === fd)
+    this.pending = this.pending.filter(({ call }) => call.fd !== fd)
     for (const { head } of gone) this.answerError(head, new Errno('EBADF', `socket ${fd} was closed`))
     return socket
   }
@@ -299,10 +299,6 @@ function readMembers(text: string): Readonly<Record<string, unknown>> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value))
     return value as Record<string, unknown>
   throw new Misuse('bad-json', 'a command is a JSON object')
-}
-
-function partition<T>(list: readonly T[], test: (one: T) => boolean): [T[], T[]] {
-  return [list.filter(test), list.filter(one => !test(one))]
 }
 
 /**
