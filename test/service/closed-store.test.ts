@@ -62,7 +62,7 @@ it('another host gets no key, lease, user or change of members, and cannot switc
 it('another host cannot speak as a member', async () => {
   const { status } = await from('router', 2, async (api, rpc) => {
     const { cluster, members } = await api.members()
-    return new RaftV1Client(rpc).say({ cluster, from: members[0]!, messages: [] })
+    return new RaftV1Client(rpc).send({ cluster, from: members[0]!, messages: [] })
   })
   expect(status).toBe(ReceiveStatus.NOT_A_MEMBER)
 })
@@ -89,7 +89,7 @@ it('a member that restarts without a quorum is closed before it applies its log'
   await world.start(memberConfig(2))
   const { status } = await from('router', 2, async (api, rpc) => {
     const { cluster, members } = await api.members()
-    return new RaftV1Client(rpc).say({ cluster, from: members[0]!, messages: [] })
+    return new RaftV1Client(rpc).send({ cluster, from: members[0]!, messages: [] })
   })
   expect(status).toBe(ReceiveStatus.NOT_A_MEMBER)
 })

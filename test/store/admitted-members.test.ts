@@ -83,12 +83,12 @@ it("a host that does not know the group's id cannot call as a member", async () 
   const stranger = await world.start(memberConfig(2))
   const rpc = await world.until(RpcClient.connect(stranger, { ...place(1), transport: 'tcp' }))
   for (const cluster of [0n, 1n]) {
-    const say = new RaftV1Client(rpc).say({
+    const sent = new RaftV1Client(rpc).send({
       cluster,
       from: { id: 1n, name: 'n2', ...place(2) },
       messages: [],
     })
-    await expect(world.until(say)).rejects.toMatchObject({ code: 'ERR_ACCESS' })
+    await expect(world.until(sent)).rejects.toMatchObject({ code: 'ERR_ACCESS' })
   }
   rpc.close()
 })
@@ -105,8 +105,8 @@ it("a host that knows the group's id and a member's does not become that member"
   const rpc = await connect()
   for (let times = 0; times < 3; times++) {
     const from = members.find(({ name }) => name === 'n2')!
-    const say = new RaftV1Client(rpc).say({ cluster, from, messages: [] })
-    await expect(world.until(say)).rejects.toMatchObject({ code: 'ERR_ACCESS' })
+    const sent = new RaftV1Client(rpc).send({ cluster, from, messages: [] })
+    await expect(world.until(sent)).rejects.toMatchObject({ code: 'ERR_ACCESS' })
     await world.run(3_000)
   }
   rpc.close()

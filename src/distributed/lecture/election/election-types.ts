@@ -140,14 +140,14 @@ export const ELECTION_V1 = 1
 
 /** The procedures of version 1 of ELECTION. */
 export const electionV1Procedures = rpcProcedures(544239107, 1, {
-  say: [1, 'ELECTION_SAY', voteXdr, receiveStatusXdr, 'idempotent'],
+  send: [1, 'ELECTION_SEND', voteXdr, receiveStatusXdr, 'idempotent'],
   call: [2, 'ELECTION_CALL', xdr.void, xdr.uint],
   progress: [3, 'ELECTION_PROGRESS', progressRequestXdr, progressReplyXdr, 'idempotent'],
 })
 
 /** Calls version 1 of ELECTION: each method is a procedure on the other side. */
 export interface ElectionV1Client {
-  say(argument: Vote, options?: RpcCallOptions): Promise<ReceiveStatus>
+  send(argument: Vote, options?: RpcCallOptions): Promise<ReceiveStatus>
   /** begins an election unless one is under way; its number */
   call(options?: RpcCallOptions): Promise<number>
   progress(argument: ProgressRequest, options?: RpcCallOptions): Promise<ProgressReply>
@@ -156,7 +156,7 @@ export const ElectionV1Client = rpcClientClass<ElectionV1Client>('ElectionV1Clie
 
 /** The methods that a server of version 1 of ELECTION implements. */
 export interface ElectionV1Service {
-  say(argument: Vote, context: RpcContext): Awaitable<ReceiveStatus>
+  send(argument: Vote, context: RpcContext): Awaitable<ReceiveStatus>
   /** begins an election unless one is under way; its number */
   call(context: RpcContext): Awaitable<number>
   progress(argument: ProgressRequest, context: RpcContext): Awaitable<ProgressReply>

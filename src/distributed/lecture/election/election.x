@@ -1,5 +1,5 @@
 /*
- * What members of an election say to each other, and what they tell people. Members are numbered in the order of their list, from 0.
+ * The messages between the members of an election, and its progress for users. Members are numbered in the order of their list, from 0.
  */
 
 const MEMBERS = 30;
@@ -59,7 +59,7 @@ enum receive_status { RECEIVED = 0, OTHER_GROUP = 1, NOT_READY = 2 };
 
 program ELECTION {
   version ELECTION_V1 {
-    receive_status ELECTION_SAY(vote) = 1;    /* @idempotent */
+    receive_status ELECTION_SEND(vote) = 1;    /* @idempotent */
     unsigned ELECTION_CALL(void) = 2;         /* begins an election unless one is under way; its number */
     progress_reply ELECTION_PROGRESS(progress_request) = 3; /* @idempotent */
   } = 1;

@@ -24,7 +24,7 @@ export class ElectionPeers {
   send(to: number, vote: Vote, timeoutMs = TIMEOUT_MS): void {
     if (this.isClosed) return
     this.to(to)
-      .then(client => new ElectionV1Client(client).say(vote, { timeoutMs }))
+      .then(client => new ElectionV1Client(client).send(vote, { timeoutMs }))
       .catch(() => {})
   }
 

@@ -126,7 +126,7 @@ export class ElectionServer {
     this.state = this.restored(await this.file.read())
     this.server.add(
       electionV1Service({
-        say: vote => this.receiveVote(vote),
+        send: vote => this.receiveVote(vote),
         call: () => this.call(),
         progress: question => this.progress(question),
       }),

@@ -81,7 +81,7 @@ export class MemberLink {
     const isWarm = connection.hasAnswered
     const call = this.begin(connection, bytes)
     try {
-      const reply = await connection.api.say(batch)
+      const reply = await connection.api.send(batch)
       if (this.answered(connection, call) && isWarm) {
         const heldMs = reply.messages.length === 0 ? HELD_MS : 0
         this.roundTripMs = Math.max(0, this.msSince(call.at) - heldMs)

@@ -241,15 +241,15 @@ export const RAFT_V1 = 1
 
 /** The procedures of version 1 of RAFT. */
 export const raftV1Procedures = rpcProcedures(544239106, 1, {
-  say: [1, 'RAFT_SAY', messageBatchXdr, batchReplyXdr, 'idempotent'],
-  piece: [2, 'RAFT_PIECE', snapshotChunkXdr, receiveStatusXdr, 'idempotent'],
+  send: [1, 'RAFT_SEND', messageBatchXdr, batchReplyXdr, 'idempotent'],
+  snapshotChunk: [2, 'RAFT_SNAPSHOT_CHUNK', snapshotChunkXdr, receiveStatusXdr, 'idempotent'],
   level: [3, 'RAFT_LEVEL', xdr.void, xdr.uint, 'idempotent'],
 })
 
 /** Calls version 1 of RAFT: each method is a procedure on the other side. */
 export interface RaftV1Client {
-  say(argument: MessageBatch, options?: RpcCallOptions): Promise<BatchReply>
-  piece(argument: SnapshotChunk, options?: RpcCallOptions): Promise<ReceiveStatus>
+  send(argument: MessageBatch, options?: RpcCallOptions): Promise<BatchReply>
+  snapshotChunk(argument: SnapshotChunk, options?: RpcCallOptions): Promise<ReceiveStatus>
   /** of commands, which this member knows */
   level(options?: RpcCallOptions): Promise<number>
 }
@@ -257,8 +257,8 @@ export const RaftV1Client = rpcClientClass<RaftV1Client>('RaftV1Client', raftV1P
 
 /** The methods that a server of version 1 of RAFT implements. */
 export interface RaftV1Service {
-  say(argument: MessageBatch, context: RpcContext): Awaitable<BatchReply>
-  piece(argument: SnapshotChunk, context: RpcContext): Awaitable<ReceiveStatus>
+  send(argument: MessageBatch, context: RpcContext): Awaitable<BatchReply>
+  snapshotChunk(argument: SnapshotChunk, context: RpcContext): Awaitable<ReceiveStatus>
   /** of commands, which this member knows */
   level(context: RpcContext): Awaitable<number>
 }

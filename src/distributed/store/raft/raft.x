@@ -111,8 +111,8 @@ struct batch_reply { receive_status status; raft_message messages<1024>; };  /* 
 
 program RAFT {
   version RAFT_V1 {
-    batch_reply RAFT_SAY(message_batch) = 1;  /* @idempotent */
-    receive_status RAFT_PIECE(snapshot_chunk) = 2; /* @idempotent */
+    batch_reply RAFT_SEND(message_batch) = 1;  /* @idempotent */
+    receive_status RAFT_SNAPSHOT_CHUNK(snapshot_chunk) = 2; /* @idempotent */
     unsigned RAFT_LEVEL(void) = 3;            /* @idempotent of commands, which this member knows */
   } = 1;
 } = 0x20706e02;

@@ -16,7 +16,7 @@ export const snapshotName = (to: bigint, term: number): string => `snapshot for 
 
 /** @returns the snapshot's last index, which the other member now has; null if that member rejects it */
 export async function sendSnapshot(
-  to: Pick<RaftV1Client, 'piece'>,
+  to: Pick<RaftV1Client, 'snapshotChunk'>,
   journal: Journal,
   who: Pick<SnapshotChunk, 'cluster' | 'from' | 'to' | 'term'>,
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
@@ -26,7 +26,7 @@ export async function sendSnapshot(
   const head = { ...who, index: snapshot.index, indexTerm: snapshot.term }
   let number = 0
   const send = (bytes: Uint8Array, endsPart: boolean, isLast: boolean): Promise<ReceiveStatus> =>
-    to.piece({ ...head, number: number++, bytes, endsPart, isLast })
+    to.snapshotChunk({ ...head, number: number++, bytes, endsPart, isLast })
   let status: ReceiveStatus = ReceiveStatus.RECEIVED
   let chunkBytes = CHUNK_BYTES_MIN
   for await (const part of journal.readSnapshot()) {

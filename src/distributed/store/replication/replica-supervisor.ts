@@ -62,10 +62,10 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     this.rpc.add(diskService(() => this.disk.isHung))
     this.rpc.add(
       raftV1Service({
-        say: (batch, context) =>
-          this.admits(context) ? this.member().say(batch) : batchReply(ReceiveStatus.NOT_A_MEMBER),
-        piece: (chunk, context) =>
-          this.admits(context) ? this.member().piece(chunk) : ReceiveStatus.NOT_A_MEMBER,
+        send: (batch, context) =>
+          this.admits(context) ? this.member().send(batch) : batchReply(ReceiveStatus.NOT_A_MEMBER),
+        snapshotChunk: (chunk, context) =>
+          this.admits(context) ? this.member().snapshotChunk(chunk) : ReceiveStatus.NOT_A_MEMBER,
         level: () => this.member().level(),
       }),
       // These calls wait for a disk, or are held until there is a reply.

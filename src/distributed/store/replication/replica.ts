@@ -328,7 +328,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isSilent(member)
   }
 
-  say({ cluster, from, messages }: MessageBatch): Promise<BatchReply> {
+  send({ cluster, from, messages }: MessageBatch): Promise<BatchReply> {
     if (this.isOther(cluster)) return Promise.resolve(batchReply(ReceiveStatus.OTHER_CLUSTER))
     const answer = this.links.receiveFrom(from, messages.length === 0)
     this.receive(messages)
@@ -359,7 +359,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     return own !== 0n && cluster !== 0n && own !== cluster
   }
 
-  async piece(chunk: SnapshotChunk): Promise<ReceiveStatus> {
+  async snapshotChunk(chunk: SnapshotChunk): Promise<ReceiveStatus> {
     const { cluster, from, to, term, index, number } = chunk
     if (this.isOther(cluster)) return ReceiveStatus.OTHER_CLUSTER
     if (this.isClosed || to !== this.self.id) return ReceiveStatus.OUT_OF_ORDER

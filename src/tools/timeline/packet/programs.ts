@@ -47,8 +47,8 @@ const PROGRAMS: ReadonlyMap<number, ProgramNames> = new Map([
       predecessors succeed introduce joint conclude savepoints`,
     ),
   ],
-  [RAFT_PROGRAM, program('Raft', 'say piece level')],
-  [ELECTION_PROGRAM, program('election', 'say call progress')],
+  [RAFT_PROGRAM, program('Raft', 'send snapshot_chunk level')],
+  [ELECTION_PROGRAM, program('election', 'send call progress')],
   [0x2070_6e04, program('witness', 'ask')],
   [
     0x2070_6e05,

@@ -5,7 +5,7 @@ import { ELECTION_PROGRAM, MACHINE_PROGRAM, procedureNames, RAFT_PROGRAM } from 
 import { type PayloadWords, printable } from './words.ts'
 
 /** The procedure that carries the messages, in both programs. */
-const SAY = 1
+const SEND = 1
 /** The procedures of `machine.x` that carry calls. */
 const COMMANDS = 3
 const QUERIES = 4
@@ -163,8 +163,8 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   const [program, version, procedure] = [asked.word(), asked.word(), asked.word()]
   if (Number.isNaN(procedure)) return null
   const names = procedureNames(program, version, procedure)
-  const isSay = program === RAFT_PROGRAM && procedure === SAY
-  const isOfElection = program === ELECTION_PROGRAM && procedure === SAY
+  const isRaftBatch = program === RAFT_PROGRAM && procedure === SEND
+  const isVote = program === ELECTION_PROGRAM && procedure === SEND
   const xid = start.xid.toString(16).padStart(8, '0')
   // The names of `rpc/marks.ts`.
   const ofCall = `${start.isCall ? 'call' : 'answer'} ${program} ${xid}`
@@ -180,12 +180,12 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   if (start.isCall) {
     // Credentials and verifier.
     asked.skip(1).skipOpaque().skip(1).skipOpaque()
-    if (isOfElection) return describe(...electionMessage(asked))
+    if (isVote) return describe(...electionMessage(asked))
     const hasCalls =
       program === MACHINE_PROGRAM &&
       (procedure === COMMANDS || procedure === QUERIES || procedure === TIMED_QUERIES)
     const calls = hasCalls ? machineCalls(asked, procedure === COMMANDS) : null
-    if (!isSay) return describe(calls ?? `${names.procedure} call`)
+    if (!isRaftBatch) return describe(calls ?? `${names.procedure} call`)
     // The cluster, and the sender's id, name, address and port.
     asked.skip(4).skipOpaque().skipOpaque().skip(1)
     return describe(...raftMessages(asked, 'greeting'))
@@ -193,8 +193,8 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   const reply = wordsOf(head).skip(2)
   const refusal = reply.word() === 1 ? 'denied' : REFUSALS[reply.skip(1).skipOpaque().word()]
   if (refusal) return describe(`${names.procedure} refused: ${refusal}`)
-  if (isOfElection) return describe('receipt')
-  return isSay
+  if (isVote) return describe('receipt')
+  return isRaftBatch
     ? describe(...raftMessages(reply.skip(1), 'empty reply'))
     : describe(`${names.procedure} reply`)
 }
