@@ -68,6 +68,10 @@ const TABLE = {
         passThrough: 'COMMAND...',
       },
     ),
+    command('fail twice', async () => {
+      using _ = { [Symbol.dispose]: () => expect.fail('the clean-up broke too') }
+      throw new StackError('ERR_BUSY', 'it broke', { hint: 'mend it' })
+    }),
     command(
       'fail with',
       async ({ args }) => {
@@ -219,6 +223,12 @@ describe('cli/output', () => {
     expect(json(await run('fail inside --json'))).toMatchObject({
       exitCode: 1,
       error: { code: 'ERR_INTERNAL', message: 'a slip' },
+    })
+  })
+
+  it('reports the first error if the clean-up after it fails too', async () => {
+    expect(json(await run('fail twice --json'))).toMatchObject({
+      error: { code: 'ERR_BUSY', message: 'it broke', hint: 'mend it' },
     })
   })
 

@@ -106,13 +106,18 @@ export async function runCli(
     const code = returned ?? EXIT_DONE
     out.finish(command.name, code, command.streams === true)
     return code
-  } catch (error) {
+  } catch (thrown) {
+    const error = firstError(thrown)
     if (signal.aborted && isCausedBy(signal, error))
       return interrupted(command, out, signal, isSignalExpected)
     const advised = await blameLine(error, { commands: program.commands, command, args: words, host })
     return fail(await blameEndedLab(advised, words, host), command, out)
   }
 }
+
+/** If a `using` fails to clean up after an error, JavaScript wraps both in an error that describes neither. */
+const firstError = (error: unknown): unknown =>
+  error instanceof SuppressedError ? firstError(error.suppressed) : error
 
 async function blameEndedLab(error: unknown, words: readonly string[], host: CommandHost): Promise<unknown> {
   if (!(error instanceof StackError) || error.code !== 'ERR_NOT_FOUND') return error
