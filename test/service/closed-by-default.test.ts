@@ -11,7 +11,9 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { RpcClient, type RpcTransport } from '../../src/distributed/rpc/index.ts'
 import { xdrVoid } from '../../src/distributed/rpc/xdr/codec.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { lazyStore, noStore } from '../../src/distributed/store/client/lazy-store.ts'
 import { changePeople } from '../../src/distributed/store/client/people.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { AuthChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
@@ -161,6 +163,24 @@ describe('a store', () => {
     const [, stranger] = await startPair(keys)
     for (const transport of ['tcp', 'udp'] as const)
       expect(await callRpc(stranger, '10.0.0.1', 7379, transport)).toMatch(ADMITTED)
+  })
+
+  it('gives its client the remedy', async () => {
+    const [, stranger] = await startPair({ services: STORE })
+    for (const others of [[], ['fd00::1']])
+      await expect(connectStore(stranger, { address: '10.0.0.1', others })).rejects.toMatchObject({
+        code: 'ERR_ACCESS',
+        hint: expect.stringMatching(/add "from: \[(10.0.0.2|fd00::2)\]" to services.store/),
+      })
+  })
+
+  it('gives the remedy to the log of a node whose services call it', async () => {
+    const [, stranger] = await startPair({ services: STORE })
+    const failure = Promise.withResolvers<unknown>()
+    const client = lazyStore(stranger, { address: '10.0.0.1' }, failure.resolve)
+    noStore(stranger.runtime, 'names.no-store')(await failure.promise)
+    await client.close()
+    expect(stranger.events.since().at(-1)!.text).toContain('add "from: [10.0.0.2]" to services.store')
   })
 
   it("admits its own node, prefers its list to the node's, and logs a caller once", async () => {

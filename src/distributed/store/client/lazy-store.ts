@@ -80,7 +80,9 @@ export const noStore =
     const text = isUnreachable
       ? error.why('the store')
       : `the store cannot be reached: ${(error as Error).message}`
-    runtime.event('warn', event, text)
+    // A store that refuses this node says how to admit it.
+    const remedy = error instanceof StackError && error.code === 'ERR_ACCESS' ? error.hint : undefined
+    runtime.event('warn', event, remedy === undefined ? text : `${text}; ${remedy}`)
   }
 
 /** A node's single client for a store, shared by its services. */
