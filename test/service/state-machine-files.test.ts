@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import jobQueue from '../../docs/examples/services/jobs.ts'
 import tickets from '../../docs/examples/services/tickets.ts'
 import { connectStateMachine } from '../../src/distributed/state-machine/index.ts'
 import { FEATURES } from '../../src/entry/features.ts'
@@ -40,7 +41,7 @@ describe('a node file', () => {
     ['add module and directory to run the machine here', { tickets: {} }],
     ["services.stateMachines.seats: port 7386 is tickets's already", { tickets: entry, seats: entry }],
     ["port 7 is tickets's already", { tickets: { ...entry, port: 7 } }, { metrics: { port: 7 } }],
-    ['store is the name of a service too', { store: entry }],
+    ['store is the name of a service too: give the machine another name', { store: entry }],
     ['tickets is the name of a service too', { tickets: entry }, { own: { tickets: './throws.mjs' } }],
     ['must list each only once', { tickets: { ...entry, members: ['10.1.0.1', '10.1.0.1'] } }],
     ['which is no name or address', { tickets: { members: ['10.1.0.1/24'] } }],
@@ -67,12 +68,15 @@ describe('a node file', () => {
   })
 })
 
+const JOB_QUEUE = join(import.meta.dirname, '../../docs/examples/services/jobs.ts')
+
 describe('a lab file', () => {
   it.each<[string, object, object?]>([
     ['there is no node n4', { members: ['n1', 'n4'] }],
     ['n3 is a member already', { spares: ['n3'] }],
     ['gone.ts', { module: './gone.ts' }],
     ['n1 must be of kind stack', {}, { nodes: { n1: { kind: 'linux' }, n2: null, n3: null, c1: null } }],
+    ['here and as "name" in its definition', {}, { stateMachines: { jobs: { module, members } } }],
     ['c1 is the name of a node too', {}, { stateMachines: { c1: { module, members } } }],
     [
       'give b another port',
@@ -82,6 +86,11 @@ describe('a lab file', () => {
     ['no service is called "ticket"', {}, { trust: { allow: { ticket: ['node:*'] } } }],
   ])('is refused: %s', (reason, machine, more) => {
     expect(() => labOf(machine, more)).toThrow(reason)
+  })
+
+  it('takes the job queue of the manual under its name', () => {
+    const stateMachines = { [jobQueue.name]: { module: JOB_QUEUE, members } }
+    expect(() => labOf({}, { stateMachines })).not.toThrow()
   })
 
   it('names the members for programs in namespaces, and lets a caller share its process', () => {

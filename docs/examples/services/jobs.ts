@@ -8,7 +8,7 @@ export interface Job {
 }
 
 const jobs = defineStateMachine({
-  name: 'jobs',
+  name: 'job-queue',
   initial: () => ({ lastId: 0, ready: new Table<number, Job>(), taken: new Table<number, Job>() }),
   commands: {
     submit(state, body: string) {

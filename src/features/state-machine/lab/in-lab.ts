@@ -11,7 +11,7 @@ import { noModuleFile } from '../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../node/modules/module-path.ts'
 import { addressNeedsKernel, directoryOption } from '../../../node/services/options.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
-import { isServiceName } from '../service/declaration.ts'
+import { isServiceName, nameTakenText } from '../service/declaration.ts'
 import {
   groupKeys,
   machinesByName,
@@ -54,7 +54,7 @@ function checkName(name: string, nodes: readonly LabNode[], { features, complain
   if (nodes.some(node => node.name === name))
     complain(path, `${name} is the name of a node too: rename one of them`)
   else if (nodes.some(({ services }) => isServiceName(name, { ...builtIn, ...services })))
-    complain(path, `${name} is the name of a service too: rename one of them`)
+    complain(path, nameTakenText(name))
   for (const node of nodes)
     if (Object.hasOwn(entriesOf(node), name))
       complain(path, `${node.name} has ${name} among its services too: leave out one of the two`)

@@ -38,6 +38,9 @@ export const isServiceName = (name: string, services: NodeOutline['services']): 
   name === RAFT_RULE ||
   [services, services['own'], services['programs']].some(names => Object.hasOwn(Object(names), name))
 
+export const nameTakenText = (name: string): string =>
+  `${name} is the name of a service too: give the machine another name, here and as "name" in its definition`
+
 function problemOf(entry: StateMachineEntry): OptionProblem | null {
   try {
     if (entry.members !== undefined) parseMemberAddresses(entry.members, entry.port, Error)
@@ -72,7 +75,7 @@ export const stateMachines = declareService({
   check(all, node) {
     for (const [name, entry] of Object.entries(all)) {
       const problem = isServiceName(name, node.services)
-        ? { message: `${name} is the name of a service too: rename one of them` }
+        ? { message: nameTakenText(name) }
         : (problemOf(entry) ?? addressHidesMember(entry, node))
       if (problem !== null) return { ...problem, key: problem.key ? `${name}.${problem.key}` : name }
     }
