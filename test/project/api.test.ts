@@ -1,9 +1,11 @@
 /** A name is public or private, and the manual describes each public one. */
 import { basename } from 'node:path'
 import { expect, it } from 'vitest'
+import { namesDeclaredBy } from '../../scripts/project/build/exported-names.mjs'
 import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
-import { readApi } from '../support/api.ts'
+import { readApi, sourceFile } from '../support/api.ts'
 import { apiPages } from '../support/api-pages.ts'
+import { membersOf } from '../support/api-signatures.ts'
 import { API_PAGES } from '../support/entry-points.ts'
 import { ROOT } from './tree.ts'
 
@@ -31,6 +33,20 @@ it('each member of an exported class has a doc comment, or is marked as internal
 
 it('no export is private', () => {
   expect(API.filter(({ comment }) => comment.includes('@internal')).map(({ name }) => name)).toEqual([])
+})
+
+it('a private type that a page shows does not have the name of an export', () => {
+  const published = new Set(API.map(({ name }) => name))
+  const misleading = API.flatMap(({ name, path, statements }) => {
+    const shown = statements.flatMap(statement => membersOf({ path, statement }, new Set()))
+    const words = new Set(shown.flatMap(({ code }) => code.match(/\b[A-Z]\w+/g) ?? []))
+    return sourceFile(path)
+      .body.filter(statement => !API.some(({ statements }) => statements.includes(statement)))
+      .flatMap(namesDeclaredBy)
+      .filter(local => words.has(local) && published.has(local))
+      .map(local => `${name} shows ${local} of ${path}`)
+  })
+  expect(distinct(misleading)).toEqual([])
 })
 
 it('the manual and its examples import only exported names', () => {

@@ -52,7 +52,8 @@ import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
 
 export { impairmentText } from '../file/events/differences.ts'
 
-interface NodeStatus {
+/** The state of one node in a {@link LabStatus}. @sealed */
+export interface LabNodeStatus {
   readonly name: string
   readonly kind: NodeKind
   /** Name of the node's machine; absent in a lab on one machine. */
@@ -80,7 +81,8 @@ interface NodeStatus {
   readonly log: string
 }
 
-interface LinkStatus extends LinkImpairment {
+/** The state of one link in a {@link LabStatus}. @sealed */
+export interface LabLinkStatus extends LinkImpairment {
   readonly name: string
   readonly kind: 'pair' | 'segment'
   readonly ends: readonly string[]
@@ -98,8 +100,8 @@ type HelperEnd = ProcessEnd & { readonly process: LabHelper; readonly machine?: 
 export interface LabStatus {
   readonly name: string
   readonly mode: LabMode
-  readonly nodes: readonly NodeStatus[]
-  readonly links: readonly LinkStatus[]
+  readonly nodes: readonly LabNodeStatus[]
+  readonly links: readonly LabLinkStatus[]
   readonly partition: Partition | null
   /** The faults by which the lab differs from its file. */
   readonly differences: readonly FileDifference[]
@@ -132,7 +134,7 @@ export interface LabStatus {
 }
 
 /** The current addresses of the nodes that answer. */
-async function liveAddressesOf(statuses: readonly NodeStatus[]): Promise<LiveAddresses> {
+async function liveAddressesOf(statuses: readonly LabNodeStatus[]): Promise<LiveAddresses> {
   const found = await Promise.all(
     statuses.map(async ({ name, control, healthy }) => {
       const addresses = control !== null && healthy ? await askAddresses(control) : null
@@ -144,9 +146,9 @@ async function liveAddressesOf(statuses: readonly NodeStatus[]): Promise<LiveAdd
 
 function withAddresses(
   topology: Topology,
-  statuses: readonly NodeStatus[],
+  statuses: readonly LabNodeStatus[],
   live: LiveAddresses,
-): NodeStatus[] {
+): LabNodeStatus[] {
   const nodes = nodesHere(topology)
   return statuses.map((status, i) => ({ ...status, addresses: nodeAddressesNow(topology, nodes[i]!, live) }))
 }
@@ -162,7 +164,7 @@ async function helperEnds(lab: RunningLab, states: Record<LabHelper, string>): P
   return ends
 }
 
-async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
+async function nodeStatus(lab: RunningLab, node: LabNode): Promise<LabNodeStatus> {
   const isStack = node.kind !== 'linux'
   const control = lab.directory.socket(node.name)
   const state = isStack ? processState(lab, node.name) : hostState(lab.summary(), node.name)
@@ -196,7 +198,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
 }
 
 /** This comes last, since a stack that lacks a program still answers all questions. */
-const withPrograms = (directory: LabDirectory, nodes: readonly NodeStatus[]): NodeStatus[] =>
+const withPrograms = (directory: LabDirectory, nodes: readonly LabNodeStatus[]): LabNodeStatus[] =>
   nodes.map(node => {
     const problem = node.healthy ? programProblem(directory, node.name) : null
     return problem === null ? node : { ...node, healthy: false, problem }
@@ -216,7 +218,7 @@ const shown = (impair: LabLink['impair']): LabLink['impair'] => impair && shownI
 
 async function statusOf(
   topology: Topology,
-  nodes: readonly NodeStatus[],
+  nodes: readonly LabNodeStatus[],
   state: FaultState,
   exists: (link: LabLink) => boolean,
 ): Promise<LabStatus> {
@@ -230,7 +232,7 @@ async function statusOf(
     ),
     partition,
   }
-  const links = topology.links.flatMap((link, i): LinkStatus | [] => {
+  const links = topology.links.flatMap((link, i): LabLinkStatus | [] => {
     if (topology.machines !== undefined && endsHere(topology, link).length === 0) return []
     const { impair, impairFrom = {} } = state.links[i]!
     const directions = Object.entries(impairFrom).map(([node, values]) => [node, shown(values)])
@@ -251,9 +253,9 @@ async function statusOf(
 /** A link is down while its driver has failed at either end, and so is a link that has no other lower link left. */
 export function withFailedDrivers(
   topology: Topology,
-  links: readonly LinkStatus[],
+  links: readonly LabLinkStatus[],
   failures: readonly LabFailure[],
-): LinkStatus[] {
+): LabLinkStatus[] {
   const stopped = failures.flatMap(({ kind, node, stream }) => (kind === 'driver' ? `${node}:${stream}` : []))
   const down = new Set<string>()
   // A file lists lower links before the link that uses them.
@@ -324,7 +326,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
 export async function inprocStatus(directory: LabDirectory, topology: Topology): Promise<LabStatus> {
   const { owner } = readSummary(directory.journal)
   const { state } = await askLab(directory, undefined, { answerMs: CONTROL_TIMEOUT_MS })
-  const asked = topology.nodes.map(async (node): Promise<NodeStatus> => {
+  const asked = topology.nodes.map(async (node): Promise<LabNodeStatus> => {
     const control = directory.socket(node.name)
     const { pause = [], ended = [] } = state.nodes
     const fault = ended.includes(node.name) ? 'stopped' : pause.includes(node.name) ? 'paused' : null

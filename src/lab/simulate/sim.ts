@@ -28,7 +28,7 @@ import type { ServerDescription } from './server/description.ts'
 import { RealServer } from './server/real-server.ts'
 
 type LinkFault = { from?: HostOrName; for?: string }
-type ServerOptions = v.InferInput<typeof serverSchema>
+type SimServerOptions = v.InferInput<typeof serverSchema>
 type StartOptions = v.InferInput<typeof programSchema>
 
 /**
@@ -164,7 +164,7 @@ async function addServer(
   run: SeedRun,
   name: string,
   description: ServerDescription,
-  options?: ServerOptions,
+  options?: SimServerOptions,
 ): Promise<SimServer> {
   const { node = {}, names } = checked(`server ${name}`, serverSchema, options ?? {})
   const server = new RealServer(run, name, description)
@@ -275,7 +275,7 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
       return run.calls.watch('sim.host()', host)
     },
     /** Starts a real server that is installed on this machine, such as `postgres()`, as a host in virtual time. */
-    server: (name: string, description: ServerDescription, options?: ServerOptions): Promise<SimServer> =>
+    server: (name: string, description: ServerDescription, options?: SimServerOptions): Promise<SimServer> =>
       run.calls.watch('sim.server()', addServer(run, name, description, options)),
     /** Returns the host with this name. */
     node: (name: string): SimHost => hostOf(run, name),

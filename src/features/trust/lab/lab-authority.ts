@@ -34,6 +34,7 @@ import { servedAddresses } from '../../balancer/lab/in-lab.ts'
 import type { ProductLabNode, ProductTopology } from '../../shared/product-types.ts'
 import type { TrustConfig } from '../options.ts'
 
+/** The certificate authority (CA) of a lab with `trust`. The lab's nodes accept its certificates. @sealed */
 export class LabAuthority {
   private readonly features: Features
   private readonly topology: ProductTopology
@@ -43,6 +44,7 @@ export class LabAuthority {
   /**
    * @param virtualMs - time of day in a simulation
    * @param stored - an existing authority; a new one by default
+   * @internal
    */
   constructor(
     features: Features,
@@ -70,6 +72,7 @@ export class LabAuthority {
     writeAuthority(directory.trust, this.stored)
   }
 
+  /** Makes a key and a certificate for a node of the lab, valid for the node's names and addresses. */
   certify(node: ProductLabNode): KeyHolder {
     const { topology } = this
     const { name, addresses, silent = [], ports = [], services, trust } = node
@@ -95,11 +98,12 @@ export class LabAuthority {
     )
   }
 
+  /** Makes a key and a certificate for any subject, such as a user. */
   issue(subject: CertificateSubject): KeyHolder {
     return issueKey(this.stored.authority, subject, this.options())
   }
 
-  /** The key `trust` for a node of this process, without files. */
+  /** The key `trust` for a node of this process, without files. @internal */
   configOf(node: ProductLabNode): TrustConfig {
     const { key, chain } = certifiedKeyOf(this.certify(node))
     return {
@@ -112,7 +116,7 @@ export class LabAuthority {
     }
   }
 
-  /** The options of `services.authority` for a node of this process, without files. */
+  /** The options of `services.authority` for a node of this process, without files. @internal */
   get signer(): { readonly certificate: string; readonly key: string } {
     const { key, chain } = certifiedKeyOf(this.stored.authority)
     return { certificate: chain, key }
