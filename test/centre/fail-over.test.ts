@@ -1,5 +1,6 @@
 /** A centre dies at each moment of a change, and another one goes on. */
-import { expect, it } from 'vitest'
+import { MessageChannel } from 'node:worker_threads'
+import { expect, it, onTestFinished } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { measureCentre } from '../../src/features/centre/bench/centre.ts'
 import type { CentreOverview } from '../../src/features/centre/service/protocol/overview.ts'
@@ -57,6 +58,23 @@ it('leaves a change on all nodes or on none, and then it can still be approved',
   }
   expect([...outcomes]).toEqual(expect.arrayContaining(['not made', 'answered']))
   await site.end()
+})
+
+it('the benchmark heeds a signal while it starts its nodes', async () => {
+  const [stop, reason] = [new AbortController(), new Error('interrupted')]
+  // Like SIGINT, a message needs a turn of the event loop. A new timer would not do: it makes a world take such turns.
+  const { port1, port2 } = new MessageChannel()
+  onTestFinished(() => port1.close())
+  port2.once('message', () => stop.abort(reason))
+  const progress: string[] = []
+  const onProgress = (text: string): void => {
+    progress.push(text)
+    // By now all modules are loaded, which takes such turns too.
+    if (text.startsWith('starting node 101 ')) port1.postMessage('stop')
+  }
+  const options = { nodes: 201, rounds: 1, signal: stop.signal, onProgress }
+  await expect(measureCentre(FEATURES, options)).rejects.toBe(reason)
+  expect(progress.at(-1)).toBe('starting node 101 of 201')
 })
 
 it('the benchmark brings a change to all nodes', async () => {

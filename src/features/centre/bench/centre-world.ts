@@ -1,5 +1,6 @@
 /** A centre and thousands of whole nodes in virtual time. Each node has its own link to a tree of routers. */
 
+import { setImmediate } from 'node:timers/promises'
 import type { World } from '../../../lab/sim/world.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import type { ProductNode } from '../../shared/product-types.ts'
@@ -45,8 +46,14 @@ function start(world: World, name: string, size: string, more: object): Promise<
   )
 }
 
+/** Starting a simulated node takes no turn of the event loop, without which a signal would not be noticed. */
+export async function heedSignal(signal: AbortSignal): Promise<void> {
+  await setImmediate()
+  signal.throwIfAborted()
+}
+
 /** Starts the centre with its store, and the routers for so many nodes. @returns the router next to the centre */
-export async function startBackbone(world: World, nodes: number): Promise<ProductNode> {
+export async function startBackbone(world: World, nodes: number, signal: AbortSignal): Promise<ProductNode> {
   const edges = Math.ceil(nodes / FAN)
   const regions = below(0, Math.ceil(edges / FAN))
   const router = (name: string, size: string, links: object[], routes: object[]) =>
@@ -67,6 +74,7 @@ export async function startBackbone(world: World, nodes: number): Promise<Produc
       ],
     )
     for (const e of own) {
+      await heedSignal(signal)
       const down = below(e, nodes).map(n => link(nodeName(n), nodeName(n), nodeAddress(n, 1)))
       const routes = [{ to: 'default', via: edgeAddress(e, 1) }]
       await router(`e${e}`, '2MiB', [link('up', `e${e}`, edgeAddress(e, 2)), ...down], routes)

@@ -10,7 +10,14 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { sendCommand } from '../service/client/command.ts'
 import type { CentreOverview } from '../service/protocol/overview.ts'
 import { CENTRE_PORT } from '../service/protocol/settings.ts'
-import { CENTRE_ADDRESS, CENTRE_LINK, NODE_LINK, startBackbone, startManagedNode } from './centre-world.ts'
+import {
+  CENTRE_ADDRESS,
+  CENTRE_LINK,
+  heedSignal,
+  NODE_LINK,
+  startBackbone,
+  startManagedNode,
+} from './centre-world.ts'
 
 /** Longest time until the last node has a change, in ms. */
 export const REACH_LIMIT_MS = 2_000
@@ -93,9 +100,9 @@ export async function measureCentre(
     },
   })
   const meter = meterProcessor(world, 'centre')
-  const core = await startBackbone(world, nodes)
+  const core = await startBackbone(world, nodes, signal)
   for (let node = 0; node < nodes; node++) {
-    signal.throwIfAborted()
+    await heedSignal(signal)
     if (node % 100 === 0) onProgress(`starting node ${node + 1} of ${nodes}`)
     await startManagedNode(world, node)
   }
@@ -135,7 +142,10 @@ export async function measureCentre(
 
   onProgress('reports without a change')
   const idleUs = meter.totalUs
-  await world.run(IDLE_MS)
+  for (let ms = 0; ms < IDLE_MS; ms += STEP_MS) {
+    signal.throwIfAborted()
+    await world.run(STEP_MS)
+  }
   const idleLoad = (meter.totalUs - idleUs) / 1_000 / IDLE_MS
   const askedMs = world.nowMs
   await isHealthy()

@@ -99,8 +99,6 @@ const measurements: Scene = {
         code: EXIT_NOT_PERMITTED,
         // Durable writes are not measured in memory.
         ...(line.startsWith('bench store') && { before: 'TMPDIR=/var/tmp' }),
-        // It starts all its nodes, in its own process, before it heeds SIGINT.
-        ...(line.startsWith('bench centre') && { signal: 'SIGKILL' }),
       }),
     ),
     // The package has no saved runs, and a user's own would take minutes.
