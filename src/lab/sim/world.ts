@@ -339,6 +339,7 @@ export class World<Made extends Node = Node> {
    * @throws Error if no pending event could settle it, or it takes more than `limitMs`
    */
   async until<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
+    requireTime('until', limitMs, 'ms')
     if (this.driver !== null) return this.driver.follow('until', promise)
     const goal = watch(promise, this.in(limitMs))
     beginLoop()

@@ -2,6 +2,7 @@
 
 import { destinationOf, formatAddress, fromWords, parseAddress } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { requireTime } from '../../stack/base/require-time.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
@@ -56,6 +57,7 @@ export class EchoClient {
     const sequence = this.freeSequence()
     const { runtime } = this.stream
     return new Promise((resolve, reject) => {
+      requireTime('ping(): timeoutMs', request.timeoutMs, 'ms')
       const ended = (): void => this.settle(sequence, { kind: 'timeout', sequence: request.sequence })
       const timer = new Timer(() => {
         const { onLate } = request

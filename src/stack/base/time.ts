@@ -39,6 +39,7 @@ export class ManualClock implements Clock {
   private at: Instant
 
   constructor(start = 0) {
+    requireTime('ManualClock', start, 'instant')
     this.at = start as Instant
   }
 

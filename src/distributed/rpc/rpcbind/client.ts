@@ -2,6 +2,7 @@
 
 import { parseAddress, rezoned } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { OpaqueAuth } from '../auth.ts'
 import { RpcClient } from '../client/client.ts'
@@ -148,6 +149,7 @@ export class RpcbindClient implements RegistrationTarget {
    * @param leaseSeconds - honoured only by Putnext's rpcbind; others keep an entry until it is unset
    */
   async set(entry: RegistrationEntry, leaseSeconds: number | null = null): Promise<boolean> {
+    if (leaseSeconds !== null) requireTime('set(): leaseSeconds', leaseSeconds, 'seconds')
     const { program, version, netid, address } = entry
     const caller = await this.caller('tcp')
     const map: Rpcb = {

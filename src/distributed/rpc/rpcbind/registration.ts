@@ -11,6 +11,7 @@ import {
   UNSPECIFIED_V4,
 } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -100,6 +101,7 @@ export class RpcRegistration {
     this.target = target
     this.entries = entries
     this.leaseSeconds = options.leaseSeconds ?? LEASE_SECONDS
+    requireTime('leaseSeconds', this.leaseSeconds, 'seconds')
     this.onTrouble = options.onTrouble ?? (() => {})
   }
 

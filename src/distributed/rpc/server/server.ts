@@ -22,6 +22,7 @@
  */
 import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
@@ -279,8 +280,10 @@ export class RpcServer {
    * @returns a promise that resolves when the last channel has ended
    */
   close(options: { readonly graceMs?: number } = {}): Promise<void> {
+    const graceMs = options.graceMs ?? 0
+    requireTime('close(): graceMs', graceMs, 'ms')
     if (this.stopping !== null) {
-      if ((options.graceMs ?? 0) === 0) this.endNow()
+      if (graceMs === 0) this.endNow()
       return this.stopping
     }
     this.stopping = new Promise(done => {
@@ -291,7 +294,6 @@ export class RpcServer {
     })
     for (const handle of this.doors) handle.close()
     for (const channel of this.channels) channel.stop()
-    const { graceMs = 0 } = options
     if (graceMs <= 0) this.endNow()
     else {
       this.graceTimer = new Timer(() => this.endNow())
@@ -306,6 +308,7 @@ export class RpcServer {
    * @returns the input for that server's {@link takeOver}: the session calls that ran here, and their replies
    */
   async handOver(options: { readonly graceMs?: number } = {}): Promise<readonly SavedSession[]> {
+    requireTime('handOver(): graceMs', options.graceMs ?? 0, 'ms')
     this.handedOver ??= []
     await this.close(options)
     return this.handedOver

@@ -1,5 +1,6 @@
 /** A store as programs see it, whether it is in this process or behind RPC. */
 
+import { requireTime } from '../../../stack/base/require-time.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { type Bytes, keyOf, storedValue } from '../protocol/bytes.ts'
 import { keyAsText } from '../protocol/key-text.ts'
@@ -395,6 +396,7 @@ export class StoreClient {
     options: WatchOptions,
   ): AsyncGenerator<WithKeyBytes<ChangesOfRevision>> {
     checkOptions('watch()', options, ['progressMs', 'fragments', 'signal'])
+    if (options.progressMs !== undefined) requireTime('watch(): progressMs', options.progressMs, 'ms')
     refuseIfAborted(options.signal)
     const signal = options.signal === undefined ? closed : AbortSignal.any([options.signal, closed])
     try {

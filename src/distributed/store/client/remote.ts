@@ -1,5 +1,6 @@
 /** A store on another node, or on several. */
 import { backoff, delay } from '../../../stack/base/delay.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { STORE_PORT } from '../protocol/port.ts'
@@ -94,6 +95,7 @@ export async function connectToStore(
 ): Promise<StoreConnection> {
   checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs', 'signal'])
   const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
+  requireTime('connectStore(): timeoutMs', timeoutMs, 'ms')
   need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
   const endpoints = [address, ...others].map(one => ({ address: one, port }))
   const link = await LeaderLink.connect(host, endpoints, only === undefined ? {} : { cluster: only })

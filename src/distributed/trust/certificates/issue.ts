@@ -4,6 +4,7 @@ import { createHash, type KeyObject } from 'node:crypto'
 import * as x509 from '@peculiar/asn1-x509'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import { timeText } from '../../../stack/base/text/timestamp.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import type { CertifiedKey } from '../credentials.ts'
@@ -153,6 +154,8 @@ export function signCertificate(
   { nowMs, random, lifetimeMs, backdateMs = BACKDATE_MS }: IssueOptions,
   defaultLifetimeMs: number,
 ): Certificate {
+  requireTime('nowMs', nowMs, 'date')
+  requireTime('lifetimeMs', lifetimeMs ?? defaultLifetimeMs, 'ms')
   const [above] = issuer.chain
   if (!isAcceptedKey(key))
     throw new StackError('ERR_BAD_ARGUMENT', `a key of the type ${keyText(key)} cannot be certified`, {

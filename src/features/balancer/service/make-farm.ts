@@ -15,18 +15,18 @@ export interface FarmOptions extends Partial<Omit<FarmConfig, 'address' | 'ports
  * defaults as in a node file.
  */
 export function makeFarm({ backends, ...options }: FarmOptions): FarmConfig {
-  const { protocol = 'tcp' } = options
+  const { protocol = 'tcp', checkMs = 500, slowStartMs = 10_000, answerMs = 60_000 } = options
   const isByRequests = protocol === 'http' || protocol === 'rpc'
   return {
     protocol,
     mode: isByRequests ? 'requests' : 'nat',
     service: null,
     check: { kind: protocol === 'udp' ? 'none' : 'tcp' },
-    checkMs: 500,
-    slowStartMs: 10_000,
-    answerMs: 60_000,
     idempotent: [],
     ...options,
+    checkMs,
+    slowStartMs,
+    answerMs,
     backends:
       backends?.map(each => ({
         port: 0,

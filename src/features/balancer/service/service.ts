@@ -16,6 +16,7 @@ import { lazyStore, noStore, storeAt } from '../../../distributed/store/client/l
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/base/packet-balancer.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
@@ -135,6 +136,7 @@ export class BalancerService {
     this.served = addresses.map(address => new ServedAddress(packets, address))
     try {
       for (const farm of config.farms) {
+        checkTimes(farm)
         this.farms.push(new BalancedFarm(host, this.serviceOf(farm), farm, names))
       }
       if (config.store === null) for (const address of addresses) this.hold(address)
@@ -297,4 +299,10 @@ export class BalancerService {
     for (const farm of this.farms) farm.close()
     await this.ownStore?.close()
   }
+}
+
+/** A node file's schema has checked these already, but a program's farm has none. */
+function checkTimes({ checkMs, slowStartMs, answerMs, idleMs = IDLE_MS }: FarmConfig): void {
+  for (const [name, ms] of Object.entries({ checkMs, slowStartMs, answerMs, idleMs }))
+    requireTime(`balancer: ${name}`, ms, 'ms')
 }

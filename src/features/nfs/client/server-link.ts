@@ -11,6 +11,7 @@ import { isRefusedByGate } from '../../../distributed/rpc/server/gate.ts'
 import { callName } from '../../../stack/base/call-name.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { requireTime } from '../../../stack/base/require-time.ts'
 import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import { MountV3Client } from '../service/protocol/mount3-types.ts'
 import { NfsV3Client } from '../service/protocol/nfs3-types.ts'
@@ -93,6 +94,7 @@ export class ServerLink {
     port: number | null,
     options: FilesOptions,
   ): Promise<ServerLink> {
+    if (options.patienceMs !== undefined) requireTime('patienceMs', options.patienceMs, 'ms')
     const discard = (link: ServerLink): void => link.close()
     const attempt = async (address: string, lost: AbortSignal): Promise<ServerLink> => {
       const link = new ServerLink(host, address, port, options)

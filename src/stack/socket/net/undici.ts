@@ -2,6 +2,7 @@
 import net from 'node:net'
 import type tls from 'node:tls'
 import { BoundedMap } from '../../base/bounded-map.ts'
+import { requireTime } from '../../base/require-time.ts'
 import { coded } from '../coded-error.ts'
 import type { SocketHost } from '../host.ts'
 import { connect } from './socket.ts'
@@ -54,6 +55,7 @@ export function createUndiciConnector(
 ): (request: UndiciConnectOptions, callback: UndiciCallback) => void {
   checkStack(host, 'createUndiciConnector')
   const { timeout = CONNECT_MS, ...settings } = options
+  requireTime('createUndiciConnector(): timeout', timeout, 'ms')
   const sessions = new BoundedMap<string, Buffer>(SESSIONS_MAX)
   return (request, callback) => {
     const isSecure = request.protocol === 'https:'

@@ -25,6 +25,7 @@ import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { Operation, TxnDone } from '../../../../distributed/store/protocol/store-types.ts'
 import { untilAnswered } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
+import { requireTime } from '../../../../stack/base/require-time.ts'
 import { callGuarded, warnOfException } from '../../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import { checkLabel, checkServiceName } from '../../../naming/service/instance.ts'
@@ -129,6 +130,7 @@ export class HostedService {
     } = options
     checkServiceName(placement.name)
     checkLabel(placement.node, 'a node')
+    requireTime('HostedService: ttlMs', ttlMs, 'ms')
     this.context = { ...placement, port, onEvent: (...event) => callGuarded(() => onEvent(...event)) }
     this.latest = latest ?? (() => placement.module)
     this.store = store

@@ -29,6 +29,7 @@ import {
   undoCountsXdr,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { backoff, delay } from '../../../../stack/base/delay.ts'
+import { requireTime } from '../../../../stack/base/require-time.ts'
 import { milliseconds } from '../../../../stack/base/time.ts'
 import { compactionRequest, kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
 import { savepointsMethod } from '../etcd/messages/savepoints.ts'
@@ -64,7 +65,9 @@ export async function connectEtcd(
   options: EtcdConnectOptions = {},
 ): Promise<StoreClient> {
   checkOptions('connectEtcd()', options, ['timeoutMs', 'signal'])
-  const api = new EtcdApi(host, url, options.timeoutMs)
+  const { timeoutMs = TIMEOUT_MS } = options
+  requireTime('connectEtcd(): timeoutMs', timeoutMs, 'ms')
+  const api = new EtcdApi(host, url, timeoutMs)
   try {
     await abortable(options.signal, false, () => api.link.revision())
   } catch (error) {

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../../../../stack/base/errors.ts'
+import { requireTime } from '../../../../../stack/base/require-time.ts'
 import { blockBytesFor, versionOf } from '../host/file-version.ts'
 import { existsAlready } from '../host/output.ts'
 import { REDUCES_MAX, TRIES } from '../limits.ts'
@@ -78,6 +79,7 @@ export function stepWith(text: string | undefined): Step {
  */
 export function jobSpec(given: GivenJob): JobSpec {
   const { inputs, reduces = 1, tries = TRIES, skips = 0, timeoutMs = TIMEOUT_MS } = given
+  requireTime('jobSpec(): timeoutMs', timeoutMs, 'ms')
   const output = resolve(given.output)
   if (existsSync(output)) throw existsAlready(output)
   if (reduces > REDUCES_MAX)
