@@ -1,0 +1,1 @@
+await import('../../../0.7.0/data/profiles/read.mjs')
