@@ -125,8 +125,10 @@ export class MachineService implements MachineV1Service {
   }
 
   async describe(): Promise<DescribeReply> {
-    const group = await this.group.members()
     const { machine, member, supervisor } = this
+    // The reply cannot carry the refusal "reopening", and a client's first call often arrives then.
+    if (supervisor.state === null) await supervisor.untilReopened()
+    const group = await this.group.members()
     const fault = supervisor.state?.plain.fault
     return {
       machine: machine.name,

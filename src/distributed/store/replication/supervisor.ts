@@ -280,6 +280,11 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.inTurn(() => this.reopen())
   }
 
+  /** Resolves when a reopening that is under way has ended; at once if the disk hangs. The state may still be null. */
+  async untilReopened(): Promise<void> {
+    if (!this.disk.isHung) await this.last
+  }
+
   protected shut(): void {
     const { opened } = this
     this.state = null

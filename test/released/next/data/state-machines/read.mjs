@@ -8,10 +8,7 @@ import { address, connect, edited, first, node, second, start } from './site.mjs
 /** Prints the state once the scheduled command with the text `last` has run. */
 async function show(machine, directory, last, backup) {
   await using member = await start(machine, directory)
-  if (backup) {
-    await until(() => member.status().runningVersion > 0)
-    await loadStateMachine(node, machine, { address, file: backup })
-  }
+  if (backup) await loadStateMachine(node, machine, { address, file: backup })
   const client = await connect(machine)
   await until(async () => (await client.all()).rung.includes(last))
   const { runningVersion, fault } = member.status()
